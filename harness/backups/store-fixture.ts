@@ -3,9 +3,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type BackupOptions, Repository, type TakenBackup, takeBackup } from "@etcd-ts/backup";
+import { type BackupOptions, findRestorePoint, Repository, type TakenBackup, takeBackup } from "@etcd-ts/backup";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { afterEach, beforeEach, vi } from "vitest";
+import { restoredStateOf } from "./state.js";
 import { Subject } from "./subject.js";
 
 export const day = 86_400_000;
@@ -49,4 +50,16 @@ export function backUp(
   return Repository.use(store, { recipients }, (backups) =>
     takeBackup(subject.client, backups, { fullIntervalMs: 1e12, keptMs: 0, newHistory: "refuse", ...options }),
   );
+}
+
+/** The state that a restore gives. By default it is the latest of the current history. */
+export function restored(history?: string, revision?: number): ReturnType<typeof restoredStateOf> {
+  return read((backups) => findRestorePoint(backups, revision, { history }).then(restoredStateOf));
+}
+
+/** Starts a second member on the directory `name` under `root`, until the test ends. */
+export async function startOther(name: string, flags: Readonly<Record<string, string>> = {}): Promise<Subject> {
+  const other = await Subject.start("ours", join(root, name), flags);
+  closers.push(() => other.stop());
+  return other;
 }

@@ -1,32 +1,14 @@
 /** What a restore, a listing and a verification say about a store is what the store can restore. */
 
-import { ContinuousBackup, findRestorePoint, listBackups, Repository, verifyBackups } from "@etcd-ts/backup";
+import { findRestorePoint, listBackups, verifyBackups } from "@etcd-ts/backup";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, test, vi } from "vitest";
+import { startShipper } from "../../harness/backups/shipper.js";
 import { restoredStateOf, stateOf } from "../../harness/backups/state.js";
-import {
-  backUp,
-  closers,
-  key,
-  put,
-  read,
-  root,
-  store,
-  subject,
-  useStoreFixture,
-} from "../../harness/backups/store-fixture.js";
+import { backUp, key, put, read, store, subject, useStoreFixture } from "../../harness/backups/store-fixture.js";
 import { until } from "../../harness/cluster/cluster.js";
 
 useStoreFixture();
-
-async function shipperOf(options = {}) {
-  const repository = await Repository.open(store, { recipients: key.recipients, scratchParent: root });
-  const backup = new ContinuousBackup(subject.client, repository, { fullIntervalMs: 1e12, keptMs: 0, ...options });
-  closers.push(() => backup.close());
-  const ship = () => backup.ship().then(() => backup.settled());
-  await ship();
-  return { ship, close: () => backup.close() };
-}
 
 const pointAt = (time) => read((backups) => findRestorePoint(backups, undefined, { time }));
 const stateAt = (revision, time) =>
@@ -45,7 +27,7 @@ async function pause() {
 
 test("the continuous chain restores without a manual backup to a retired key", async () => {
   const retired = [await identityToRecipient(await generateIdentity())];
-  const { ship } = await shipperOf();
+  const { ship } = await startShipper();
   await put("a").then(ship);
   await put("b");
   await backUp({}, retired);
@@ -67,7 +49,7 @@ test("the continuous chain restores without a manual backup to a retired key", a
 
 test("a backup to another key expires nothing until the continuous backup has ended", async () => {
   const other = [await identityToRecipient(await generateIdentity())];
-  const { ship, close } = await shipperOf();
+  const { ship, close } = await startShipper();
   const removedBy = async (recipients) => {
     vi.setSystemTime(Date.now() + 2000);
     return (await backUp({ keptMs: 1000, isFull: true }, recipients)).removed;
@@ -86,7 +68,7 @@ test.each([
   ["a crash", () => subject.restartWithoutJournal(), { revision: 2, candidateRevisions: { first: 2, last: 4 } }],
   ["an orderly restart", () => subject.stop().then(() => subject.start()), { revision: 3 }],
 ])("a time within an outage that ends with %s", async (_, restart, expected) => {
-  const { ship, close } = await shipperOf();
+  const { ship, close } = await startShipper();
   await put("a").then(ship);
   const idle = await pause();
   await ship().then(close);
@@ -96,14 +78,14 @@ test.each([
   expect((await pointAt(within)).warnings).toEqual([expect.stringContaining("revision 2 or a later one")]);
   await restart();
   const after = await pause();
-  await put("d").then(() => shipperOf());
+  await put("d").then(() => startShipper());
   const { revision, candidateRevisions } = await pointAt(within);
   expect({ revision, candidateRevisions }).toEqual(expected);
   expect(await pointAt(after)).toMatchObject({ revision: 4, warnings: [] });
 });
 
 test("ranges and gaps agree with a restore of each revision, when a merged file spans a full backup", async () => {
-  const { ship, close } = await shipperOf({ mergedFiles: 5 });
+  const { ship, close } = await startShipper({ mergedFiles: 5 });
   for (const name of "abcd") await put(name).then(ship);
   await subject.client.kv.compact(5).then(() => backUp());
   await put("e").then(ship).then(close);

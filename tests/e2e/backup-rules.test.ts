@@ -2,16 +2,10 @@
 
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import {
-  ContinuousBackup,
-  findRestorePoint,
-  listBackups,
-  Repository,
-  takeBackup,
-  verifyBackups,
-} from "@etcd-ts/backup";
+import { findRestorePoint, listBackups, Repository, takeBackup, verifyBackups } from "@etcd-ts/backup";
 import { describe, expect, test, vi } from "vitest";
-import { restoredStateOf, stateOf } from "../../harness/backups/state.js";
+import { shipperOf } from "../../harness/backups/shipper.js";
+import { stateOf } from "../../harness/backups/state.js";
 import {
   backUp,
   closers,
@@ -19,52 +13,22 @@ import {
   key,
   put,
   read,
+  restored,
   root,
+  startOther,
   store,
   subject,
   useStoreFixture,
 } from "../../harness/backups/store-fixture.js";
-import { Subject } from "../../harness/backups/subject.js";
 import { removeProofs } from "../../harness/backups/without-proofs.js";
 import { until } from "../../harness/cluster/cluster.js";
+import { DirectoryStore } from "../../packages/backup/src/directory-store.js";
 
 useStoreFixture();
 
 const historyIds = () => read(async (backups) => (await backups.histories()).map(({ id }) => id));
-const restored = (history, revision) =>
-  read((backups) => findRestorePoint(backups, revision, { history }).then(restoredStateOf));
 const firstTimestamp = () =>
   until("timestamp", 20_000, async () => (await subject.client.maintenance.journal()).timestamps[0]);
-
-/** A continuous backup that ships when it is told to. `seen` has what it has reported. */
-async function shipperOf({ client }, options = {}, recipients = key.recipients, location = store) {
-  const repository = await Repository.open(location, { recipients, scratchParent: root });
-  const seen = {
-    history: undefined,
-    newHistoryReason: undefined,
-    fulls: [],
-    warnings: [],
-    doubt: undefined,
-    caughtUp: 0,
-  };
-  const listener = {
-    started: (history, _, newHistoryReason) => Object.assign(seen, { history, newHistoryReason }),
-    stored: (_, reason) => reason && seen.fulls.push(reason),
-    warned: (message) => seen.warnings.push(message),
-    doubted: (doubt) => Object.assign(seen, { doubt }),
-    caughtUp: () => seen.caughtUp++,
-  };
-  const backup = new ContinuousBackup(client, repository, { fullIntervalMs: 1e12, keptMs: 0, listener, ...options });
-  closers.push(() => backup.close());
-  return {
-    seen,
-    objects: repository.store,
-    close: () => backup.close(),
-    finish: () => backup.finish(60_000),
-    step: () => backup.ship(),
-    ship: () => backup.ship().then(() => backup.settled()),
-  };
-}
 
 /** A restore refuses until the successor has seen 20 s of silence. */
 async function outwait(ship) {
@@ -83,9 +47,7 @@ async function startTwin() {
   await subject.stop();
   cpSync(subject.dataDirectory, join(root, "twin"), { recursive: true });
   await subject.start();
-  const twin = await Subject.start("ours", join(root, "twin"));
-  closers.push(() => twin.stop());
-  return twin;
+  return startOther("twin");
 }
 
 /** Makes a method of a store fail for some objects, until the returned function is called. */
@@ -113,6 +75,21 @@ test("a single backup continues the history that a shipper has begun during its 
   });
   expect(history).toBe(shipper.seen.history);
   expect(await historyIds()).toEqual([history]);
+});
+
+test("a backup into a plain directory that stops at a new history's origin leaves the restore as it was", async () => {
+  const take = () => takeBackup(subject.client, store, { fullIntervalMs: 1e12, keptMs: 0, member: "m1" });
+  await put("a").then(take);
+  const before = await stateOf(subject.client);
+  await subject.wipe().then(() => subject.start());
+  const original = DirectoryStore.prototype.put;
+  const failing = vi.spyOn(DirectoryStore.prototype, "put").mockImplementation(function (name, ...rest) {
+    return name.includes("-origin-") ? Promise.reject(new Error("stopped")) : original.call(this, name, ...rest);
+  });
+  await expect(take().finally(() => failing.mockRestore())).rejects.toThrow("stopped");
+  expect(await restored()).toEqual(before);
+  expect(await take()).toMatchObject({ isNewHistory: true, isDefaultHistory: false });
+  expect(await restored()).toEqual(before);
 });
 
 describe("a history is continued only when data proves it", () => {

@@ -3,29 +3,30 @@
 import { execFileSync } from "node:child_process";
 import { closeSync, cpSync, openSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { findRestorePoint, listBackups, takeBackup } from "@etcd-ts/backup";
+import { listBackups, takeBackup } from "@etcd-ts/backup";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, test } from "vitest";
-import { restoredStateOf, stateOf } from "../../harness/backups/state.js";
+import { stateOf } from "../../harness/backups/state.js";
 import {
   backUp,
   closers,
   key,
   put,
   read,
+  restored,
   root,
+  startOther,
   store,
   subject,
   useStoreFixture,
 } from "../../harness/backups/store-fixture.js";
-import { runTool, Subject } from "../../harness/backups/subject.js";
+import { runTool } from "../../harness/backups/subject.js";
 import { Trio } from "../../harness/backups/trio.js";
 import { until } from "../../harness/cluster/cluster.js";
 
 useStoreFixture();
 
 const restart = (flags) => subject.stop().then(() => subject.start(flags));
-const restored = () => read((backups) => findRestorePoint(backups, undefined).then(restoredStateOf));
 const keysOf = async ({ client }) => (await stateOf(client)).keys;
 const newRecipient = async () => identityToRecipient(await generateIdentity());
 
@@ -56,12 +57,6 @@ async function showLife() {
   writeFileSync(join(store, `.${id}-alive`), JSON.stringify({ token: "1", writer: "m1", revision: 1, timeMs: 0 }));
 }
 
-async function startOther(flags) {
-  const other = await Subject.start("ours", join(root, "other"), flags);
-  closers.push(() => other.stop());
-  return other;
-}
-
 test.each(["backup-url", "backup-dir"])(
   "a drill with the flags of an idle production is not restored: --%s",
   async (flag) => {
@@ -70,7 +65,7 @@ test.each(["backup-url", "backup-dir"])(
       .then(() => restart(flags))
       .then(backedUp);
     const keys = await keysOf(subject);
-    const drill = await startOther(flags);
+    const drill = await startOther("other", flags);
     await put("a", "drill", drill);
     await doctorSays(drill, "critical", "backup set-current");
     await doctorSays(subject, "ok");
@@ -95,10 +90,25 @@ test("a forced cluster that lacks a write is restored, although it was forced wi
   await subject.start({ "force-new-cluster": "true" });
   await restart({ "backup-url": store });
   await put("forced");
-  await doctorSays(subject, "critical", "Wait.");
+  await expect.poll(async () => (await listBackups(store)).length).toBe(2);
   await expect(restored()).rejects.toThrow("may have taken its place");
   await restart({ "backup-url": store }).then(backedUp);
   expect([await restored(), (await listBackups(store)).length]).toEqual([await stateOf(subject.client), 2]);
+});
+
+test("doctor waits until the history of a restored cluster is current", async () => {
+  await put("a").then(() => backUp({}, []));
+  await subject.wipe().then(() => subject.start({ "backup-url": store, "restore-from": store }));
+  await expect.poll(async () => (await listBackups(store)).length).toBe(2);
+  const waited = await until("a wait", 10_000, async () => {
+    const result = await runTool("etcdctl", `--endpoints=${subject.endpoint}`, "doctor", "-w", "json").catch(
+      (error) => error,
+    );
+    expect(JSON.parse(result.stdout).status).not.toBe("critical");
+    return result.stderr.includes("Waiting") ? JSON.parse(result.stdout) : undefined;
+  });
+  expect(waited.checks.filter(({ check }) => check === "backup")).toMatchObject([{ severity: "ok" }]);
+  expect(await restored()).toEqual(await stateOf(subject.client));
 });
 
 test("a forced copy does not write into the history of the cluster that still runs", async () => {
@@ -108,7 +118,7 @@ test("a forced copy does not write into the history of the cluster that still ru
     .then(() => subject.stop());
   cpSync(subject.dataDirectory, join(root, "other"), { recursive: true });
   await subject.start({ "backup-url": store });
-  const copy = await startOther({ "backup-url": store, "force-new-cluster": "true" });
+  const copy = await startOther("other", { "backup-url": store, "force-new-cluster": "true" });
   await put("a", "copy", copy);
   await doctorSays(copy, "critical", "backup set-current");
   expect(await restored()).toEqual(await stateOf(subject.client));

@@ -63,6 +63,8 @@ export interface RunOptions extends Omit<Survey, "standing">, Partial<Pick<Surve
   readonly recordsIndex?: boolean | undefined;
   /** It is compared and stored in place of a new snapshot. The caller has the changes that follow it. */
   readonly saved?: SavedSnapshot | undefined;
+  /** It is called before the first file of a new history gets its name. */
+  beforeNewHistory?(beginning: Pick<RunResult, "history" | "unproven">): Promise<void>;
 }
 
 export interface RunResult {
@@ -279,12 +281,14 @@ export class BackupRun {
     }
     const isNewHistory = histories.length > 0;
     const reason = first?.reason ?? (isNewHistory ? "the first of this cluster" : isFull ? "requested" : "the first");
-    const saved = await this.#saveFull(randomBytes(4).toString("hex"), earlier, undefined);
     const isRelated = first?.kind === "related" || first?.kind === "resembles";
     const unproven = placement.unproven && {
       history: placement.unproven.candidate.history.id,
       isRelated: placement.unproven.isRelated,
     };
+    const history = randomBytes(4).toString("hex");
+    await this.#options.beforeNewHistory?.({ history, unproven });
+    const saved = await this.#saveFull(history, earlier, undefined);
     return { ...saved, reason, isNewHistory, unproven, ...(isRelated && { isRelated }) };
   }
 

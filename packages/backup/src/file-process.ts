@@ -34,7 +34,10 @@ const program = `
   for (const fd of fs.existsSync("/dev/fd") ? fs.readdirSync("/dev/fd").map(Number) : []) {
     try {
       if (fs.fstatSync(fd).isFile()) fs.closeSync(fd);
-    } catch {}
+    } catch {
+      // The listing includes its own descriptor, which is closed by now. Any other failure only leaves a file open, and
+      // must not prevent backups.
+    }
   }
   const files = new Map();
   async function call({ name, args, fd }) {

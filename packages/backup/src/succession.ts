@@ -79,7 +79,7 @@ export async function refuseSecondBeginning(
 /** To be called before a run's file is stored. `found` is from before the run. */
 export async function recordOrigin(
   repository: Repository,
-  result: RunResult,
+  result: Pick<RunResult, "history" | "unproven">,
   found: Survey,
   writer: Writer,
   signal: CancelSignal | undefined,
@@ -99,7 +99,7 @@ export async function recordOrigin(
 
 async function originOf(
   store: ObjectStore,
-  { unproven }: RunResult,
+  { unproven }: Pick<RunResult, "unproven">,
   { standing, candidates, member }: Survey,
   writer: Writer,
   signal: CancelSignal | undefined,

@@ -5,10 +5,11 @@ import { rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { CancelSignal, EtcdClient } from "@etcd-ts/client";
 import { type BackupFile, totalBytesOf } from "./backup-file.js";
-import { BackupRun, type NewHistoryPolicy, type RunResult } from "./backup-run.js";
+import { BackupRun, type NewHistoryPolicy, type RunOptions, type RunResult } from "./backup-run.js";
 import { type Survey, survey } from "./candidates.js";
 import { type History, mayBeOfCluster } from "./catalogue.js";
 import { copyNewFiles } from "./copy.js";
+import { writeFirstRecord } from "./current/decide.js";
 import { HistoryKeeper } from "./current/keeper.js";
 import { confirmedRevision, writerText } from "./current/presence.js";
 import { filesIn, prepareDirectory } from "./directory.js";
@@ -31,6 +32,7 @@ import {
   recordOrigin,
   refuseSecondBeginning,
   SecondBeginningError,
+  type Writer,
 } from "./succession.js";
 
 export interface BackupOptions extends Provenance, Pick<ReceiveOptions, "onProgress" | "signal"> {
@@ -130,16 +132,8 @@ async function take(
   const writer = { ...options, isRepeated: options.member !== undefined };
   const findings = closedHistories(found, writer);
   const run = { ...found, directory, location: store.location, isFull, fullIntervalMs, newHistory, hasRecipientsOf };
-  const { proof: _, ...written } = await new BackupRun({ ...run, proofKeys, findings, pacer: new Pacer(signal) }).run();
-  const prepare = async (): Promise<void> => {
-    // A plain directory has the files already.
-    if (plainDirectory === undefined && !histories.some(({ id }) => id === written.history))
-      await refuseSecondBeginning(repository, found, signal);
-    await recordOrigin(repository, written, found, writer, signal);
-  };
-  if (plainDirectory !== undefined) await prepare();
-  const result =
-    plainDirectory === undefined ? await uploadResult(repository, written, histories, signal, prepare) : written;
+  const write = plainDirectory === undefined ? writeAndUpload : writeInPlace;
+  const result = await write(repository, { ...run, proofKeys, findings, pacer: new Pacer(signal) }, writer, signal);
   await options.onStored?.(result.history);
   // A continuous backup of the history then compares the new file with its member before it goes on.
   if (result.file !== undefined && (await writerOf(store, result.history, signal)) !== undefined) {
@@ -170,6 +164,34 @@ async function take(
     throw new CopyError(backup, error);
   });
   return backup;
+}
+
+/** A file counts as soon as it has its name, so a new history's origin is recorded during the run. */
+async function writeInPlace(
+  repository: Repository,
+  run: RunOptions & Survey,
+  writer: Writer,
+  signal: CancelSignal | undefined,
+): Promise<RunResult> {
+  const { proof: _, ...written } = await new BackupRun({
+    ...run,
+    beforeNewHistory: (beginning) => recordOrigin(repository, beginning, run, writer, signal),
+  }).run();
+  if (!written.isNewHistory) await writeFirstRecord(repository, run.standing, signal);
+  return written;
+}
+
+async function writeAndUpload(
+  repository: Repository,
+  run: RunOptions & Survey,
+  writer: Writer,
+  signal: CancelSignal | undefined,
+): Promise<RunResult> {
+  const { proof: _, ...written } = await new BackupRun(run).run();
+  return uploadResult(repository, written, run.histories, signal, async () => {
+    if (!run.histories.some(({ id }) => id === written.history)) await refuseSecondBeginning(repository, run, signal);
+    await recordOrigin(repository, written, run, writer, signal);
+  });
 }
 
 /** `keptMs` is undefined when no retention is known. */
