@@ -320,6 +320,25 @@ it.each([
   expect(await methods[name][0](options())).toBe(methods[name][1]);
 });
 
+it.each(["put", "update", "delete", "commit"])("%s still takes a lock for its signal", async (name) => {
+  const [call, result] = methods[name];
+  await expect(call({ ...held, signal: AbortSignal.abort(new Error("lost")) })).rejects.toThrow(/lost|cancel/);
+  expect(await call(held)).toBe(result);
+});
+
+it.each([
+  ["put", (entry) => keys.put("a", "v", entry)],
+  ["update", (entry) => keys.update("a", () => "v", entry)],
+  ["op.put", (entry) => etcd.commit(putA(entry))],
+])("%s still takes an entry for its lease", async (_, write) => {
+  expect(await written(write(await keys.get("b")))).toBe(expiring.lease);
+});
+
+it("refuses an entry or a lock of which it would use nothing", async () => {
+  await expect(keys.delete("a", await keys.get("a"))).rejects.toThrow('use "ifRevision"');
+  expect(() => putA(held)).toThrow(TypeError);
+});
+
 it("commit still takes the options of its puts and the lock that fences it", async () => {
   const shared = { ttl: 700, timeoutMs: 120_000 };
   expect(await written(etcd.commit(putA(shared), shared))).toBe(expiring.ttl);

@@ -19,7 +19,21 @@ import {
   RangeRequest_SortTarget,
 } from "@etcd-ts/api/etcdserverpb";
 import { type Bytes, type RangeOptions, toBytes, wireRange } from "./keys.js";
-import { callRules, check, checkOptions, is, oneOf, otherTtlRules, type Rule, type Rules, whenSet } from "./options.js";
+import {
+  type Advice,
+  callRules,
+  check,
+  checkOptions,
+  exceptFor,
+  is,
+  isEntry,
+  isLock,
+  oneOf,
+  otherTtlRules,
+  type Rule,
+  type Rules,
+  whenSet,
+} from "./options.js";
 
 /** What pairs are sorted by. */
 export type SortTarget = keyof typeof RangeRequest_SortTarget;
@@ -118,17 +132,23 @@ export const requestRules: Rules = {
 };
 
 const conditionAdvice = "use a transaction with a condition, or a keyspace";
+/** Beside a range a revision is no condition: the object was made for a read of that range. */
+const noRevision: Advice = (value, { prefix, fromKey, rangeEnd }) =>
+  value && !(prefix || fromKey || rangeEnd) ? conditionAdvice : undefined;
 /** These options of a keyspace's writes are refused here, because they would be ignored silently. */
 export const deleteRules: Rules = {
   ...requestRules,
   ifRevision: conditionAdvice,
-  fence: whenSet('use a transaction with the fence in "compare"'),
-  // Beside a range it is no condition: the object was made for a read of that range.
-  revision: (value, { prefix, fromKey, rangeEnd }) =>
-    value && !(prefix || fromKey || rangeEnd) ? conditionAdvice : undefined,
+  fence: exceptFor([isLock], whenSet('use a transaction with the fence in "compare"')),
+  revision: exceptFor([isLock], noRevision),
 };
 const expiryAdvice = 'grant a lease and pass it as "lease", or use a keyspace';
-export const putRules: Rules = { ...deleteRules, ...otherTtlRules(expiryAdvice), ttl: expiryAdvice };
+export const putRules: Rules = {
+  ...deleteRules,
+  ...otherTtlRules(expiryAdvice),
+  ttl: expiryAdvice,
+  revision: exceptFor([isLock, isEntry], noRevision),
+};
 
 /** A list of objects that have this field. It catches the promise of a call given in place of an operation. */
 function listWith(field: string, expected: string): Rule {

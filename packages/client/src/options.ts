@@ -24,6 +24,24 @@ export function whenSet(advice: string): Advice {
   return (value) => (value ? advice : undefined);
 }
 
+/** Whether the options are a lock or a term. A program passes one for its `signal`, as the types allow. */
+export function isLock(options: object): boolean {
+  return "fence" in options && "isHeld" in options;
+}
+
+/** Whether the options are an entry. A program passes one for its `lease`, as the types allow. */
+export function isEntry(options: object): boolean {
+  return "key" in options && "value" in options && "lease" in options;
+}
+
+/** Applies a refusal except to these kinds of objects, whose other properties ask for nothing. */
+export function exceptFor(kinds: readonly ((options: object) => boolean)[], advice: Advice | string): Advice {
+  return (value, options) => {
+    if (kinds.some((isKind) => isKind(options))) return undefined;
+    return typeof advice === "string" ? advice : advice(value, options);
+  };
+}
+
 /** Refuses the names that other libraries have for a TTL, unless the write expires anyway. */
 export function otherTtlRules(advice: string): Rules {
   const rule: Advice = (value, { ttl, lease }) => (value && !ttl && !lease ? advice : undefined);

@@ -9,7 +9,10 @@ import {
   callRules,
   check,
   checkOptions,
+  exceptFor,
   is,
+  isEntry,
+  isLock,
   lenientCallRules,
   otherTtlRules,
   type Rules,
@@ -26,12 +29,14 @@ const notInUpdate = 'update compares the revision that it has read; use put with
 const wholeHistory = "it yields all changes, oldest first";
 
 const expiry: Rules = { lease: is.id, ttl: is.positive, ...otherTtlRules('use "ttl", in seconds') };
-const noConditions: Rules = { fence: whenSet(asFence), if: whenSet(inCommit), targetUnion: notAnOption };
-const conditional: Rules = {
-  ...noConditions,
-  ifRevision: is.integer,
-  revision: (_, { ifRevision, fence }) => (ifRevision === undefined && !fence ? 'use "ifRevision"' : undefined),
+const noConditions: Rules = {
+  fence: exceptFor([isLock], whenSet(asFence)),
+  if: whenSet(inCommit),
+  targetUnion: notAnOption,
 };
+const asIfRevision: Advice = (_, { ifRevision, fence }) =>
+  ifRevision === undefined && !fence ? 'use "ifRevision"' : undefined;
+const conditional: Rules = { ...noConditions, ifRevision: is.integer, revision: asIfRevision };
 const operation: Rules = { ...noConditions, ifRevision: asCondition, revision: asCondition };
 const read: Rules = { ...callRules, revision: is.integer };
 const watchKey: Rules = {
@@ -67,11 +72,17 @@ export const rulesOf: Readonly<Record<Method, Rules>> = {
     limit: whenSet(wholeHistory),
     reverse: whenSet(wholeHistory),
   },
-  put: { ...callRules, ...expiry, ...conditional },
-  update: { ...lenientCallRules, ...expiry, ...noConditions, ifRevision: notInUpdate, revision: notInUpdate },
+  put: { ...callRules, ...expiry, ...conditional, revision: exceptFor([isEntry], asIfRevision) },
+  update: {
+    ...lenientCallRules,
+    ...expiry,
+    ...noConditions,
+    ifRevision: notInUpdate,
+    revision: exceptFor([isLock, isEntry], notInUpdate),
+  },
   delete: { ...callRules, ...conditional },
   deleteIfRevision: { prefix: oneKeyOnly, fromKey: oneKeyOnly, rangeEnd: oneKeyOnly },
-  opPut: { ...expiry, ...operation },
+  opPut: { ...expiry, ...operation, revision: exceptFor([isEntry], asCondition) },
   opDelete: operation,
   watch: { ...watchKey, ...watchedPart },
   watchKey,
@@ -83,9 +94,9 @@ export const rulesOf: Readonly<Record<Method, Rules>> = {
   },
 };
 
-/** A program may pass a lock or a term as the options, for its signal. Its `revision` does not ask for old data. */
+/** The `revision` of a lock or a term does not ask for old data. */
 export function revisionToRead<T>(options: { readonly revision?: T }): T | undefined {
-  return "fence" in options && "isHeld" in options ? undefined : options.revision;
+  return isLock(options) ? undefined : options.revision;
 }
 
 /** Refuses everything that is not known, also `prefix: undefined`, because ignoring it would delete the whole keyspace. */
@@ -131,7 +142,8 @@ export function besideTxnRules({ compare = [], success = [], failure = [] }: Txn
     lease: inPut("lease"),
     revision: (value, { fence }) => (compares(value) || fence ? undefined : asCondition),
     ifRevision: (value) => (compares(value) ? undefined : asCondition),
-    fence: (value) => (!value || compares((value as Compare).targetUnion?.value) ? undefined : asFence),
+    fence: (value, options) =>
+      !value || isLock(options) || compares((value as Compare).targetUnion?.value) ? undefined : asFence,
     targetUnion: (value) => (compare.some((each) => each.targetUnion === value) ? undefined : notAnOption),
     if: (value) => (Array.isArray(value) && value.length > compare.length ? "put it in the first argument" : undefined),
   };
