@@ -44,3 +44,9 @@ test("a leader without the continuous backup of the other members is critical", 
     expect.objectContaining({ check: "backup", severity: "critical" }),
   );
 });
+
+test("a backup history that is still waiting after the survey is critical", () => {
+  const leader = running("1", "1", [], 1);
+  leader.view.backup = { kind: "continuous", lagSeconds: 40, obstacle: { kind: "waiting", history: "35b8f4e8" } };
+  expect(resultsFor([leader])).toMatch(/"critical"[^}]*35b8f4e8[^}]*Wait\./);
+});
