@@ -44,9 +44,9 @@ export interface SavedSnapshot {
 }
 
 export interface RunOptions extends Omit<Survey, "standing">, Partial<Pick<Survey, "standing">> {
-  /** Where new files are written. */
+  /** New files are written to this directory. */
   readonly directory: string;
-  /** Where the histories are, for messages. */
+  /** Messages name the place of the histories by this text. */
   readonly location: string;
   readonly pacer: Pacer;
   readonly proofKeys: ProofKeys;
@@ -70,9 +70,9 @@ export interface RunOptions extends Omit<Survey, "standing">, Partial<Pick<Surve
 export interface RunResult {
   /** The id of the history that the member's state belongs to. */
   readonly history: string;
-  /** Undefined: the history has the member's state already. */
+  /** It is undefined when the history has the member's state already. */
   readonly file: NamedFile | undefined;
-  /** Why the backup is a full one. */
+  /** Says why the backup is a full one. */
   readonly reason: string | undefined;
   /** The last revision that the history has now. */
   readonly revision: number;
@@ -147,7 +147,7 @@ export class BackupRun {
     return target;
   }
 
-  /** Undefined when it takes a snapshot. */
+  /** Resolves with undefined if the backup needs a snapshot. */
   async #fromJournal(target: Target): Promise<ProvenResult | undefined> {
     const { directory, member } = this.#options;
     const { history, readable: end } = target;
@@ -182,7 +182,7 @@ export class BackupRun {
     }
   }
 
-  /** Undefined when there is no saved snapshot, or it is damaged. */
+  /** Resolves with undefined when there is no saved snapshot, or it is damaged. */
   async #fromSaved(latest: History | undefined): Promise<ProvenResult | undefined> {
     const { directory, saved, candidates, findings } = this.#options;
     if (saved === undefined) return undefined;
@@ -217,7 +217,7 @@ export class BackupRun {
     throw new BackupError("the snapshot does not have the hash that the member gives its keys");
   }
 
-  /** Undefined when the snapshot does not have the member's hash. */
+  /** Resolves with undefined when the snapshot does not have the member's hash. */
   #useSnapshot(
     path: string,
     takenAt: Date,
@@ -307,7 +307,7 @@ export class BackupRun {
     return { ...(await this.#saveFull(history.id, taken, previous)), reason };
   }
 
-  /** Undefined when the chain with these changes would not restore what the snapshot has. */
+  /** Resolves with undefined when the chain with these changes would not restore what the snapshot has. */
   async #saveChanges(history: History, end: ReadableChain, taken: Taken): Promise<ProvenResult | undefined> {
     const { directory, pacer } = this.#options;
     const { snapshot, position, isCompared } = taken;
@@ -397,7 +397,7 @@ function timeAfter(history: History | undefined): Date {
   return new Date(history?.files.some(({ takenAt }) => takenAt.getTime() === now) === true ? now + 1 : now);
 }
 
-/** Undefined when the journal, which is read after the snapshot, does not include the snapshot's last entry. */
+/** Returns undefined when the journal, which is read after the snapshot, does not include the snapshot's last entry. */
 function journalUpTo(journal: MemberJournal | undefined, index: number): MemberJournal | undefined {
   if (journal === undefined || journal.start.index > index || journal.end.index < index) return undefined;
   return { ...journal, changes: journal.changes.filter((change) => change.index <= index) };

@@ -32,7 +32,7 @@ export interface Provenance {
 }
 
 export interface Writer extends Provenance {
-  /** False for a single backup by a client. */
+  /** It is false for a single backup by a client. */
   readonly isRepeated: boolean;
   /** The writer has left its history, because another cluster has written to it. */
   readonly hasForked?: boolean | undefined;
@@ -64,7 +64,7 @@ export function closedHistories({ standing }: Survey, { isForced, isRepeated }: 
 /** Another writer has begun a history of the cluster during this backup. The next attempt can continue it. */
 export class SecondBeginningError extends BackupError {}
 
-/** To be called before a new history is stored. Two successors of one history would keep each other from becoming current. */
+/** Call this before a new history is stored. Two successors of one history would keep each other from becoming current. */
 export async function refuseSecondBeginning(
   repository: Repository,
   { histories, member }: Survey,
@@ -76,7 +76,7 @@ export async function refuseSecondBeginning(
   if (other !== undefined) throw new SecondBeginningError(`another writer has begun history ${other.id} meanwhile`);
 }
 
-/** To be called before a run's file is stored. `found` is from before the run. */
+/** Call this before a run's file is stored. `found` is from before the run. */
 export async function recordOrigin(
   repository: Repository,
   result: Pick<RunResult, "history" | "unproven">,

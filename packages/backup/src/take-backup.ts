@@ -38,20 +38,20 @@ import {
 export interface BackupOptions extends Provenance, Pick<ReceiveOptions, "onProgress" | "signal"> {
   /** A full one in any case. */
   readonly isFull?: boolean;
-  /** Milliseconds after which a full backup is followed by another. */
+  /** The number of milliseconds after which a full backup is followed by another. */
   readonly fullIntervalMs: number;
   /**
    * Any revision of the last so many milliseconds can be restored; what is not needed for that is removed from the
-   * history that is backed up. 0 = nothing.
+   * history that is backed up. With 0, nothing is removed.
    */
   readonly keptMs: number;
   /** Nobody has chosen `keptMs`. The store's recorded retention applies then, and `keptMs` only if this is its only writer. */
   readonly isKeptMsDefault?: boolean | undefined;
   /** Gets each file that it has not had yet on its standard input, its name in `ETCD_BACKUP_NAME`. Empty: none. */
   readonly copyCommand?: string | undefined;
-  /** Milliseconds that the copy of one file may take. Default: `timeoutMs` and one second for each MiB. */
+  /** The number of milliseconds that the copy of one file may take. Default: `timeoutMs` and one second for each MiB. */
   readonly copyTimeoutMs?: number | undefined;
-  /** Milliseconds that the member may take to respond; more by the size of its database. Default: one minute. */
+  /** The member may take this long to respond, plus an allowance for the size of its database. The default is one minute. */
   readonly timeoutMs?: number | undefined;
   /** Default: `same-cluster`. */
   readonly newHistory?: NewHistoryPolicy | undefined;
@@ -60,13 +60,13 @@ export interface BackupOptions extends Provenance, Pick<ReceiveOptions, "onProgr
 }
 
 export interface BackupReport {
-  /** Undefined: nothing has changed since the last backup. */
+  /** It is undefined when nothing has changed since the last backup. */
   readonly file: BackupFile | undefined;
-  /** Why the backup is a full one. */
+  /** Says why the backup is a full one. */
   readonly reason: string | undefined;
-  /** What the directory has now. */
+  /** The revision that the directory now holds. */
   readonly revision: number;
-  /** Of all files in the directory. */
+  /** The total size of all files in the directory. */
   readonly totalBytes: number;
   /** Full backups removed, with what was behind them. */
   readonly removed: number;

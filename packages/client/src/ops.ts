@@ -37,21 +37,21 @@ import {
 
 /** What pairs are sorted by. */
 export type SortTarget = keyof typeof RangeRequest_SortTarget;
-/** Which way pairs are sorted; NONE leaves them by ascending key. */
+/** Says which way pairs are sorted; NONE leaves them by ascending key. */
 export type SortOrder = keyof typeof RangeRequest_SortOrder;
 
-/** Which pairs are read, and how. */
+/** Says which pairs are read, and how. */
 export interface GetOptions extends RangeOptions {
-  /** At most so many pairs; 0 = all. */
+  /** At most this many pairs are returned; 0 means no limit. */
   readonly limit?: number | undefined;
-  /** As of this revision; 0 = now. */
+  /** Reads the keys as they were at this revision; 0 means the current one. */
   readonly revision?: number | undefined;
   readonly sort?: { readonly by: SortTarget; readonly order: SortOrder } | undefined;
   /** Reads the contacted member's local state without confirming it with a quorum: faster, but possibly stale. */
   readonly serializable?: boolean | undefined;
   readonly keysOnly?: boolean | undefined;
   readonly countOnly?: boolean | undefined;
-  /** Bounds of the pairs' revisions, both inclusive; 0 = none. */
+  /** Bounds of the pairs' revisions, both inclusive; 0 means none. */
   readonly minModRevision?: number | undefined;
   readonly maxModRevision?: number | undefined;
   readonly minCreateRevision?: number | undefined;
@@ -60,7 +60,7 @@ export interface GetOptions extends RangeOptions {
 
 /** How a value is written. */
 export interface PutOptions {
-  /** The key is deleted with this lease; 0 = never. */
+  /** The key is deleted with this lease; 0 means that it has no lease. */
   readonly lease?: bigint | undefined;
   /** Returns the pair that is overwritten. */
   readonly prevKv?: boolean | undefined;
@@ -69,7 +69,7 @@ export interface PutOptions {
   readonly ignoreLease?: boolean | undefined;
 }
 
-/** Which pairs are deleted. */
+/** Says which pairs are deleted. */
 export interface DeleteOptions extends RangeOptions {
   /** Returns the pairs that are deleted. */
   readonly prevKv?: boolean | undefined;
@@ -222,11 +222,11 @@ export function onlyReads({ success = [], failure = [] }: Txn): boolean {
 
 /** Operations of transactions. */
 export const op: {
-  /** Reads. */
+  /** Reads a key or a range. */
   readonly get: (key: Bytes, options?: GetOptions) => Op;
   /** Writes a value. */
   readonly put: (key: Bytes, value: Bytes, options?: PutOptions) => Op;
-  /** Deletes. */
+  /** Deletes a key or a range. */
   readonly delete: (key: Bytes, options?: DeleteOptions) => Op;
   /** A transaction within the transaction. */
   readonly txn: (txn: Txn) => Op;

@@ -151,7 +151,10 @@ export function oneOf(...names: readonly string[]): Rule {
 
 const waitRules: Rules = { signal: is.signal, timeoutMs: is.number };
 export const callRules: Rules = { ...waitRules, metadata: is.array };
-/** For the methods that accepted any `metadata` in release 1.0.0, where it may be a property of the program's own. */
+/**
+ * These rules apply to the methods that accepted any `metadata` in release 1.0.0, where it may be a property of the
+ * program's own.
+ */
 export const lenientCallRules: Rules = {
   ...waitRules,
   metadata: { ...is.array, accepts: (value) => Array.isArray(value) && value.every(isHeader), isLenient: true },

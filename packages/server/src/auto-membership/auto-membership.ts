@@ -39,7 +39,7 @@ import { checkAtStart, type StartOutcome } from "./start-check.js";
 import { StepLog } from "./step-log.js";
 
 export interface OpenPorts<Opened> {
-  /** Where the peer port is served. */
+  /** The peer port listens at these URLs. */
   readonly listenUrls: readonly string[];
   /** Gives a founder its data from a backup, unless it has some. */
   restore(config: MemberConfig): Promise<void>;
@@ -134,7 +134,7 @@ export class AutoMembership {
     this.#duties?.stop();
   }
 
-  /** For a start that fails after `open`: the member closes the peer port only once it has served it. */
+  /** Call this when a start fails after `open`, because the member closes the peer port only once it has served it. */
   close(): Promise<void> {
     this.stop();
     return this.#port.close();
@@ -258,7 +258,7 @@ export class AutoMembership {
     return this.#openFirstTime(ports, await this.#newcomer.decide(), { isResumed: false });
   }
 
-  /** `isResumed`: the decision was read from the volume, which may be a copy. */
+  /** `isResumed` means that the decision was read from the volume, which may be a copy. */
   async #openFirstTime<Opened extends RunningMember>(
     ports: OpenPorts<Opened>,
     recorded: Decision,

@@ -19,7 +19,7 @@ const contactsMax = 32;
 const tableBytesMax = 256 * 1024;
 
 export interface NewcomerOptions {
-  /** False when the files of a former member are there. Such a process never founds a cluster. */
+  /** It is false when the files of a former member are there. Such a process never founds a cluster. */
   readonly isEmpty: boolean;
   /** The cluster of those files, if their log tells it. */
   readonly formerClusterId?: bigint | undefined;
@@ -77,7 +77,7 @@ export class Newcomer {
     };
   }
 
-  /** For an operator: what this process waits for. */
+  /** Tells an operator what this process waits for. */
   get description(): string {
     return this.#logged.reason === "" ? waitingToJoin : `${waitingToJoin} (${this.#logged.reason})`;
   }
