@@ -5,13 +5,7 @@
 
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
-
-/**
- * A run leaves much that is soon garbage, which a larger young generation collects in fewer rounds; and since there is
- * a worker for every core, V8's helper threads only get in each other's way. Much of the code runs only now and then,
- * and V8 would discard it and compile it again.
- */
-const workerFlags: readonly string[] = ["--single-threaded", "--max-semi-space-size=64", "--no-flush-bytecode"];
+import { workerEnvironment, workerFlags } from "./worker-settings.js";
 
 /** What a worker says of a seed's run. */
 export interface SeedReport {
@@ -64,6 +58,7 @@ export async function runOnWorkers(
     for (let seed = takeSeed(); seed !== undefined; seed = takeSeed()) {
       worker ??= fork(fileURLToPath(new URL("main.js", import.meta.url)), [...args, "--worker"], {
         execArgv: [...workerFlags],
+        env: { ...workerEnvironment, ...process.env },
       });
       const report = await runSeed(worker, seed);
       if (report === undefined) worker = undefined;
