@@ -311,6 +311,7 @@ export class Cluster {
       diskFaults: () => node.diskFaults,
       holdsUpLoop: this.#options.holdsUpLoop,
       rowStreams: this.#options.rowStreams,
+      leafStreams: this.#options.leafStreams,
       coldDisk: this.#options.coldDisk,
       readsFromDisk: this.#options.faults.includes("damage") || this.#events.launch !== undefined,
       logger,

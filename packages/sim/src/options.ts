@@ -97,8 +97,10 @@ export interface SimOptions {
   readonly compactionBatchLimit: number;
   readonly maxWals: number;
   readonly walBytesMax: number;
-  /** Whether snapshots travel as leaf streams and not as bbolt images. */
+  /** Whether snapshots travel as streams, and not as the bbolt images that Go members take. */
   readonly rowStreams: boolean;
+  /** Whether those streams may hold whole leaves, and not only the rows that release 1.0.0 takes. */
+  readonly leafStreams: boolean;
   /** Whether compactions are hashed from held roots, as those of a large database are. */
   readonly detachedHashes: boolean;
   /** A follower that has missed more gets a snapshot. */
@@ -197,6 +199,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     walBytesMax: pick("walBytes", [100_000, 1e9, 1e9]),
     walCatchUpBytesMax: pick("walCatchUpBytes", [0, 20_000, 1e9, 1e9]),
     rowStreams: draw("rowStreams").chance(0.7),
+    leafStreams: draw("leafStreams").chance(0.65),
     detachedHashes: draw("detachedHashes").chance(0.5),
     preVote: draw("preVote").chance(0.8),
     headStart: draw("headStart").chance(0.5),

@@ -16,6 +16,7 @@ import type { SimRandom } from "./random.js";
 import { DatabaseContent, SimDatabase } from "./sim-database.js";
 import { type DiskContent, type DiskFaults, faultOf, SimDisk, type StorageStep } from "./sim-disk.js";
 import type { SimNetworkFabric } from "./sim-network.js";
+import { withoutLeafStreams } from "./without-leaf-streams.js";
 
 /** What a machine keeps when its process ends. */
 export interface Machine {
@@ -63,6 +64,8 @@ export interface SimEnvOptions {
   readonly holdsUpLoop: boolean;
   /** Whether the member sends and takes snapshots as row streams. */
   readonly rowStreams?: boolean;
+  /** Whether those may hold whole leaves, as they do by default. */
+  readonly leafStreams?: boolean;
   /** Whether blocks are never cached, so that reads meet damage. */
   readonly readsFromDisk?: boolean;
   /** Whether blocks are never cached, and are fetched in two seconds out of three. */
@@ -97,6 +100,7 @@ export function createSimEnv(options: SimEnvOptions): Env {
     setTimer: (delayMs, callback) => incarnation.setTimer(delayMs / machine.clockRate, callback),
     defer: (callback) => incarnation.defer(callback),
   };
+  const network = fabric.connect(machine.host, incarnation);
   return {
     clock,
     random,
@@ -133,7 +137,7 @@ export function createSimEnv(options: SimEnvOptions): Env {
       const cacheBytes = options.readsFromDisk || options.coldDisk ? 0 : undefined;
       return openBlocks(database, { path: directory, crc32c, cacheBytes });
     },
-    network: fabric.connect(machine.host, incarnation),
+    network: options.leafStreams === false ? withoutLeafStreams(network) : network,
     dns: names,
     digest,
     compression: options.rowStreams === true ? compression : undefined,

@@ -32,6 +32,7 @@ export class Scenario {
       holdsUpLoop: true,
       headStart: false,
       heldMsMax: 10,
+      leafStreams: true,
       ...overrides,
     };
     this.cluster = new Cluster(this.world, random.split("cluster"), options, {
