@@ -1,5 +1,6 @@
 import { defineConfig } from "vitest/config";
 import { builtCode, builtFiles } from "./harness/built-code.js";
+import { replacedSource } from "./harness/replaced-source.js";
 
 /** Tests that need what npm does not bring: Go programs, a C compiler, a browser. `.ci/full` runs them. */
 const foreign = [
@@ -13,7 +14,7 @@ const long = [
   "tests/long/**/*.test.ts",
   "tests/contract/{certificates,examples,sdk-faults,sdk-outages}.test.ts",
   "packages/raft/src/testing/model.slow.test.ts",
-  "packages/sim/src/{identity,neighbours,runner}.slow.test.ts",
+  "packages/sim/src/{assertions,identity,neighbours,runner}.slow.test.ts",
   "packages/store/src/watch/watch-hub.slow.test.ts",
 ];
 /** Contracts that our member meets, and Go etcd in the foreign tests: they hold what we think of etcd to it. */
@@ -41,6 +42,7 @@ function fromSources(test: object, alias: Record<string, string> = {}) {
   // "import" and "require" are added where they hold: given here, they would hold for both.
   const conditions = ["@etcd-ts/source", "node"];
   return {
+    plugins: [replacedSource],
     resolve: { conditions, alias },
     ssr: { resolve: { conditions, externalConditions: conditions } },
     test: { ...patience, ...test },

@@ -1,7 +1,8 @@
 /**
  * `npm run regressions -- [--seeds N] [--first SEED] [--overrides JSON] [--recorded | --record] [NAME…]` looks for the past
- * bugs, or for those that are named, and says how many seeds each took. `--recorded` starts from their recorded runs.
- * `--record` does so too, and writes the seeds that it finds into the sources.
+ * bugs, or for those that are named, and says how many seeds each took. `--recorded` starts from their recorded runs,
+ * and runs the unit tests of those that have none. `--record` starts from the recorded runs too, and writes
+ * the seeds that it finds into the sources.
  */
 
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -13,6 +14,7 @@ import { bugs } from "./regression/bugs.js";
 import { packagesDirectory } from "./regression/copy.js";
 import { type Hunt, type HuntOptions, hunt } from "./regression/hunt.js";
 import { regressionOverrides } from "./regression/recorded-runs.js";
+import { hasUnitTest, testsFailingWith } from "./regression/unit-test.js";
 
 type Search = Pick<HuntOptions, "firstSeed" | "having" | "overrides">;
 
@@ -46,7 +48,14 @@ export async function findRegressions(
   const found = hunts.filter((one) => one.found?.isClean === true).map((one) => one.seeds);
   found.sort((a, b) => a - b);
   print(`median ${found[Math.floor(found.length / 2)] ?? "none"} seeds, ${found.length} of ${hunts.length} bugs found`);
-  return { passed: found.length, failed: hunts.length - found.length };
+  const sums = { passed: found.length, failed: hunts.length - found.length };
+  for (const bug of values.recorded ? chosen : []) {
+    if (bug.replay !== undefined || !hasUnitTest(bug)) continue;
+    const failing = testsFailingWith(bug);
+    sums[failing.length > 0 ? "passed" : "failed"]++;
+    print(`${bug.name.padEnd(28)} ${String(failing.length).padStart(5)} tests  ${failing[0] ?? "NOT FOUND"}`);
+  }
+  return sums;
 }
 
 function recordedSearch({ replay }: Bug): Search | undefined {

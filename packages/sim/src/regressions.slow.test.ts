@@ -32,10 +32,6 @@ const finds = [
     bug: "torn-length-refused",
   },
   {
-    find: "a received snapshot was acknowledged before the commit index that makes it count was on disk",
-    bug: "received-state-not-covered",
-  },
-  {
     find: "a batch whose sync failed twice, the second time at a start, was taken for durable by the next start",
     bug: "rewritten-batch-marked",
   },

@@ -16,12 +16,14 @@ export interface Bug {
   readonly replace: string;
   /**
    * For a bug that takes the simulator too many seeds for `npm test`: the file below `packages/` with a test that fails
-   * with the bug. Only `npm run regressions` hunts such a bug.
+   * with the bug. Without a recorded run, `npm run regressions -- --recorded` checks that it does.
    */
   readonly unitTest?: string;
   /** What finds it at little cost; undefined while no such run is known. */
   readonly replay: Replay | undefined;
 }
+
+export type Replacement = Pick<Bug, "name" | "file" | "find" | "replace">;
 
 /** A recorded run. A seed belongs to one commit; `npm run regressions -- --record` finds the next one that serves. */
 export interface Replay {
@@ -33,7 +35,7 @@ export interface Replay {
  * The source with the bug in it. Throws unless the text to be replaced is there exactly once, so that a change of the
  * code shows here instead of making a bug vanish.
  */
-export function applyBug(source: string, bug: Pick<Bug, "name" | "file" | "find" | "replace">): string {
+export function applyBug(source: string, bug: Replacement): string {
   const words = bug.find.split(" ").map((word) => word.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"));
   const parts = source.split(new RegExp(words.join("\\s+")));
   if (bug.find === "" || parts.length !== 2) {

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, syml
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { applyBug, type Bug } from "./bug.js";
+import { applyBug, type Replacement } from "./bug.js";
 import { compileModule } from "./compile.js";
 
 /** `packages/` of this repository. */
@@ -30,10 +30,12 @@ export interface PatchedCopy {
   remove(): void;
 }
 
-/** Copies what is built; the one source that the bug changes is compiled anew. */
-export function copyWithBug(bug: Bug): PatchedCopy {
-  const source = readFileSync(join(packagesDirectory, bug.file), "utf8");
-  const program = compileModule(applyBug(source, bug), { path: bug.file });
+/** Copies what is built; the sources that change are compiled anew. Each replacement needs a file of its own. */
+export function copyWithBug(...replacements: readonly Replacement[]): PatchedCopy {
+  const programs = replacements.map((each) => ({
+    path: builtPath(each.file),
+    text: compileModule(sourceWith(each), { path: each.file }),
+  }));
   const root = mkdtempSync(join(tmpdir(), "etcd-regression-"));
   for (const name of packages) {
     mkdirSync(join(root, "packages", name), { recursive: true });
@@ -42,11 +44,15 @@ export function copyWithBug(bug: Bug): PatchedCopy {
     }
   }
   linkModules(root);
-  writeFileSync(join(root, "packages", builtPath(bug.file)), program);
+  for (const { path, text } of programs) writeFileSync(join(root, "packages", path), text);
   return {
     main: join(root, "packages", "sim", "dist", "main.js"),
     remove: () => rmSync(root, { recursive: true, force: true }),
   };
+}
+
+export function sourceWith(replacement: Replacement): string {
+  return applyBug(readFileSync(join(packagesDirectory, replacement.file), "utf8"), replacement);
 }
 
 /** `raft/src/log.ts` is built as `raft/dist/log.js`. */

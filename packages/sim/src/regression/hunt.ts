@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import type { Overrides } from "../options.js";
-import type { Bug } from "./bug.js";
+import type { Bug, Replacement } from "./bug.js";
 import { copyWithBug, packagesDirectory } from "./copy.js";
 
 const cleanMain = join(packagesDirectory, "sim", "dist", "main.js");
@@ -24,12 +24,14 @@ export interface HuntOptions {
   readonly having?: Overrides;
   /** Does without the run without the bug, which takes longest: it does not end at a failure. */
   readonly skipsCleanRun?: boolean;
+  /** These are applied together with the bug. */
+  readonly replacements?: readonly Replacement[];
 }
 
 /** Runs seeds from `firstSeed` on until one fails or `seedsMax` have passed. */
 export async function hunt(bug: Bug, options: HuntOptions): Promise<Hunt> {
   const { firstSeed, seedsMax, overrides = {}, having = {}, skipsCleanRun = false } = options;
-  const copy = copyWithBug(bug);
+  const copy = copyWithBug(bug, ...(options.replacements ?? []));
   const flags = ["--overrides", JSON.stringify(overrides), "--no-shrink", "--workers", "1"];
   try {
     const range = ["--seed", String(firstSeed), "--seeds", String(seedsMax), "--having", JSON.stringify(having)];

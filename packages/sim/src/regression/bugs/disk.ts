@@ -48,7 +48,8 @@ export const diskBugs: readonly Bug[] = [
     file: "server/src/storage/wal/wal.ts",
     find: "return term !== known.term || vote !== known.vote || coversReceived;",
     replace: "return term !== known.term || vote !== known.vote;",
-    replay: { seed: 100, overrides: { ...lagging, faults: ["power-loss", "isolate"], faultIntervalMs: 300 } },
+    unitTest: "sim/src/snapshots.test.ts",
+    replay: undefined,
   },
   {
     name: "sync-error-ignored",
@@ -142,6 +143,23 @@ export const diskBugs: readonly Bug[] = [
       seed: 1,
       overrides: { ...small, restored: true, faults: ["lose-database"], faultIntervalMs: 6000, snapshotCount: 100_000 },
     },
+  },
+  {
+    name: "batch-saved-in-part",
+    history: "deliberate, for the assertions: only the last entry of a batch is written to the log",
+    file: "server/src/storage/wal/wal.ts",
+    find: "assertMayFollow(this.#hardState, this.#lastIndex, entries, state);",
+    replace:
+      "if (this.#lastIndex > 10) entries = entries.slice(-1); assertMayFollow(this.#hardState, this.#lastIndex, entries, state);",
+    replay: { seed: 1, overrides: { ...small, faults: ["kill"], requestsPerSecond: 20, snapshotCount: 10_000 } },
+  },
+  {
+    name: "rewritten-leaf-loses-row",
+    history: "deliberate, for the assertions: a leaf that is rewritten loses a row, under valid checksums",
+    file: "server/src/storage/blocks/tree-writer.ts",
+    find: "builder.addRow({ key, value: leaf.value(position),",
+    replace: "if (position !== 15) builder.addRow({ key, value: leaf.value(position),",
+    replay: { seed: 1, overrides: { ...alone, faults: ["kill"] } },
   },
   {
     name: "index-ahead",

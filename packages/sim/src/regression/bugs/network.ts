@@ -20,8 +20,8 @@ export const networkBugs: readonly Bug[] = [
     file: "server/src/peers/silence.ts",
     find: "this.#timer = setSilenceTimer(this.#clock, limitMs, () => this.#controller.abort(new SilenceError(limitMs)));",
     replace: "",
-    unitTest: "server/src/peers/silence.test.ts",
-    replay: { seed: 115, overrides: silentSnapshots },
+    unitTest: "sim/src/snapshots.test.ts",
+    replay: undefined,
   },
   {
     name: "silent-sender-awaited",

@@ -1,7 +1,7 @@
 /** Permissions: ways around them, and members that do not agree on them. */
 
 import type { Bug } from "../bug.js";
-import { alone, lagging, small } from "../recorded-runs.js";
+import { alone, small } from "../recorded-runs.js";
 
 /** Keys that are not written again at once, so that leases have some. */
 const attached = { clients: 8, keys: 30 } as const;
@@ -63,8 +63,8 @@ export const permissionsBugs: readonly Bug[] = [
     file: "store/src/auth/auth-table.ts",
     find: "this.#rows = new AuthRows(backend); this.#grants.clear();",
     replace: "this.#rows = new AuthRows(backend);",
-    unitTest: "store/src/auth/auth-table.test.ts",
-    replay: { seed: 378, overrides: { ...lagging, ...changing, faults: ["isolate"] } },
+    unitTest: "sim/src/snapshots.test.ts",
+    replay: undefined,
   },
   {
     name: "auth-revision-not-stored",
