@@ -31,7 +31,8 @@
  *                     A million values of 2 kB, which are written once for all of: list (200 000 keys in pages), cached
  *                     (the mixed load of large/driver.ts), cold (that load after a restart, with the file not cached).
  *                     cold-15k: cold with 600 000 values of 15 kB. cold-cluster: cold on three members, with elections
- *                     and late heartbeats. cluster: restarts, a kill, a new member, defragmentation and a backup
+ *                     and late heartbeats. cluster: restarts, a kill, a new member, defragmentation and a backup.
+ *                     Its steps are also the rows rolling, kill, replace, defragment and snapshot
  *   --size GB         of keys and values (1, or as given above)
  *   --history         half of that size is history
  *   --seconds N       a tenth of the time under load

@@ -5,7 +5,7 @@ import { buildGoProgram } from "../go-program.js";
 import { type Commands, columnsOf, inTurns, mapServers, type PerServer, printFigure } from "../servers.js";
 import type { Line } from "../table.js";
 import { largeValues, pods, randomValues } from "./driver.js";
-import { clusterOperations } from "./operations.js";
+import { clusterOperations, clusterRows } from "./operations.js";
 import { coldCluster, coldLargeValues, smallValueReads } from "./reads.js";
 import { type Figure, manyKeys, newMember, oneMember, type Run, threeMembers } from "./scenarios.js";
 
@@ -40,7 +40,7 @@ const otherScenarios: readonly Scenario[] = [
   { rows: ["list", "cached", "cold"], copies: 1, bytes: 1e6 * randomValues.meanBytes, measure: smallValueReads },
   { rows: ["cold-15k"], copies: 1, bytes: 6e5 * largeValues.meanBytes, peerFactor: 1.3, measure: coldLargeValues },
   { rows: ["cold-cluster"], copies: 3, measure: coldCluster },
-  { rows: ["cluster"], copies: 4.5, peerFactor: 1.3, measure: clusterOperations },
+  { rows: clusterRows, copies: 4.5, peerFactor: 1.3, measure: clusterOperations },
 ];
 const readyTimeoutMs = 3_600_000;
 

@@ -19,13 +19,16 @@ interface Context {
   killedMs?: number;
 }
 
-const steps: Readonly<Record<string, (context: Context) => Promise<void>>> = {
-  "restart in turn": restartInTurn,
-  "kill the leader": killLeader,
-  "replace a member": replaceMember,
-  defragment,
-  "take a backup": takeBackup,
-};
+/** Each step has a row of its own, and the row `cluster` has them all. */
+const steps = [
+  { row: "rolling", name: "restart in turn", step: restartInTurn },
+  { row: "kill", name: "kill the leader", step: killLeader },
+  { row: "replace", name: "replace a member", step: replaceMember },
+  { row: "defragment", name: "defragment", step: defragment },
+  { row: "snapshot", name: "take a backup", step: takeBackup },
+];
+
+export const clusterRows: readonly string[] = ["cluster", ...steps.map(({ row }) => row)];
 
 /** The load runs for so long before and after each step. */
 const marginMs = 2000;
@@ -33,7 +36,7 @@ const marginMs = 2000;
 /** The values cannot be compressed, so that each server's database has the full size. */
 export function clusterOperations(run: Run): Promise<void> {
   return withTrio(run, largeValues, countOf(run, largeValues), async (trio) => {
-    for (const [name, step] of Object.entries(steps)) {
+    for (const { name, step } of steps.filter(({ row }) => run.wants("cluster") || run.wants(row))) {
       await trio.findLeader();
       for (const follower of trio.followers) await trio.caughtUp(follower);
       await underLoad(step, { trio, run, report: reporter(run, `3 members of ${run.bytes / 1e9} GB, ${name}`) });

@@ -107,8 +107,8 @@ func do(client *clientv3.Client, op clientv3.Op) (clientv3.OpResponse, error) {
 func fill(client *clientv3.Client, puts int, r *result) {
 	txns := make(chan []clientv3.Op)
 	var workers sync.WaitGroup
-	// Single puts need more callers to share their syncs.
-	for range max(fillers, 32/puts) {
+	// Small transactions need more callers to share their syncs.
+	for range max(fillers, min(32, 128/puts)) {
 		workers.Go(func() {
 			for ops := range txns {
 				for attempt := 1; ; attempt++ {
