@@ -6,13 +6,13 @@
  */
 
 import { type Message, MessageType } from "@etcd-ts/raft";
-import type { Clock, Logger, ServedRequest, Timer } from "../env.js";
+import type { Clock, Logger, ServedRequest, Sha256, Timer } from "../env.js";
 import type { Member } from "../member/member.js";
 import { beginSnapshot } from "../metrics/measured.js";
 import type { PeerMetrics } from "../metrics/member-metrics.js";
 import { leafStreamType, rowStreamType } from "../storage/snapshot/row-stream.js";
 import { counted, reportIfLimit } from "./body.js";
-import { checkedBody } from "./body-digest.js";
+import { checkedBody, checkMessageDigest, hasMessageDigest } from "./body-digest.js";
 import { standingIn } from "./data-standing.js";
 import { FrameReader } from "./frame-reader.js";
 import { hexId } from "./identity.js";
@@ -56,11 +56,14 @@ export function receiveSnapshot(member: ReceivingMember, ports: ReceivingPorts, 
     logger.log("warn", "refused a snapshot message", { "remote-peer": request.remoteAddress, status, error: text });
     refuse(status, text);
   };
-  const body = unlessSilent(clock, silenceMsMax, checkedBody(member.digest, request));
+  const pieces = hasMessageDigest(request) ? request.body() : checkedBody(member.digest, request);
+  const body = unlessSilent(clock, silenceMsMax, pieces);
   const receive = async (): Promise<void> => {
     let read: { readonly message: Message; readonly rest: Uint8Array };
     try {
-      read = await readMessage(body);
+      const sum = member.digest.startSha256();
+      read = await readMessage(body, sum);
+      checkMessageDigest(request, sum.finish());
     } catch (error) {
       reportIfLimit(request, error);
       return refuseMessage(400, `failed to decode raft message (${textOf(error)})`);
@@ -112,17 +115,19 @@ function showLife(clock: Clock, intervalMs: number, request: ServedRequest): () 
   return () => timer.cancel();
 }
 
-/** The message in front, and what of the rest came with it. */
+/** Returns the message in front, and what of the rest came with it. `sum` gets the message's bytes. */
 async function readMessage(
   body: AsyncIterator<Uint8Array>,
+  sum: Sha256,
 ): Promise<{ readonly message: Message; readonly rest: Uint8Array }> {
   const reader = new FrameReader();
   for (;;) {
-    const message = takeMessageFrame(reader, messageBytesMax);
-    if (message !== undefined) return { message, rest: reader.take(reader.available) ?? new Uint8Array(0) };
     const next = await body.next();
     if (next.done === true) throw new Error("unexpected EOF");
     reader.push(next.value);
+    const message = takeMessageFrame(reader, messageBytesMax);
+    sum.update(next.value.subarray(0, next.value.length - (message === undefined ? 0 : reader.available)));
+    if (message !== undefined) return { message, rest: reader.take(reader.available) ?? new Uint8Array(0) };
   }
 }
 

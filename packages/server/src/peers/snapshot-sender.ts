@@ -1,7 +1,7 @@
 /**
  * Sends a follower that is too far behind the whole database: raft's message and an image behind it, in one POST. The
- * message is given the index, term and configuration of the image, which is newer than what raft had in mind. A digest
- * of both follows them. A member that says that it takes a row or leaf stream gets that in place of the bbolt image.
+ * message is given the index, term and configuration of the image, which is newer than what raft had in mind. For their
+ * digest see body-digest.ts. A member that says that it takes a row or leaf stream gets that in place of the bbolt image.
  *
  * Source: etcd server/etcdserver/api/rafthttp/snapshot_sender.go, server.go sendMergedSnap.
  */
@@ -14,7 +14,7 @@ import { beginSnapshot } from "../metrics/measured.js";
 import type { SentImage } from "../storage/snapshot/image-maker.js";
 import { leafStreamType, rowStreamType } from "../storage/snapshot/row-stream.js";
 import { counted } from "./body.js";
-import { withDigest } from "./body-digest.js";
+import { withDigest, withMessageDigest } from "./body-digest.js";
 import { standingHeaders } from "./data-standing.js";
 import { hexId, type LocalIdentity, requestHeaders } from "./identity.js";
 import { reportsRemoval } from "./message-gate.js";
@@ -75,11 +75,14 @@ export class SnapshotSender {
     this.#withImage(member, url, async (image, type) => {
       const standing = await member.quarantine.data.copyingTo(message.to);
       logger.log("info", "sending database snapshot", { "snapshot-index": image.index, "remote-peer-id": to, type });
-      const body = counted(framed(message, member, image), (size) => {
+      const frame = frameOf(message, member, image);
+      const body = counted(framed(frame, image), (size) => {
         metrics.sentBytes += size;
       });
       patience.begin();
-      const sent = withDigest(member.digest, patience.during(body));
+      const pieces = patience.during(body);
+      const sent =
+        type === leafStreamType ? withMessageDigest(member.digest, frame, pieces) : withDigest(member.digest, pieces);
       await this.#post(url, { ...sent, headers: { ...sent.headers, ...standingHeaders(standing) } }, patience, type);
     })
       .finally(() => patience.end())
@@ -168,9 +171,13 @@ export class SnapshotSender {
   }
 }
 
-async function* framed(message: Message, member: SendingMember, image: SentImage): AsyncGenerator<Uint8Array> {
+function frameOf(message: Message, member: SendingMember, image: SentImage): Uint8Array {
   const { index, term, confState } = image;
   const data = v2Membership(member.membership);
-  yield encodeMessageFrame({ ...message, snapshot: { data, metadata: { index, term, confState } } });
+  return encodeMessageFrame({ ...message, snapshot: { data, metadata: { index, term, confState } } });
+}
+
+async function* framed(frame: Uint8Array, image: SentImage): AsyncGenerator<Uint8Array> {
+  yield frame;
   yield* image.pieces();
 }

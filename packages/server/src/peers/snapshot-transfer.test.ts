@@ -8,10 +8,13 @@ import { createPeerMetrics, MemberMetrics } from "../metrics/member-metrics.js";
 import { createNodeEnv } from "../platform/env.js";
 import { createNetwork } from "../platform/peer-http.js";
 import { BufferedBackend } from "../storage/backend/buffered-backend.js";
+import { open, Store } from "../storage/blocks/testing/block-fixture.js";
+import { blockLimits } from "../storage/blocks/tree-builder.js";
 import { NoRoomError } from "../storage/disk-space.js";
 import { memoryEnv } from "../storage/memory/memory-env.js";
 import { ImageMaker } from "../storage/snapshot/image-maker.js";
 import { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
+import { leafStreamType, rowStreamType } from "../storage/snapshot/row-stream.js";
 import { recordOf } from "../storage/snapshot/testing/record.js";
 import { PeerStatus } from "./peer-status.js";
 import { signsPreference } from "./silence.js";
@@ -33,7 +36,7 @@ let source: BufferedBackend;
 
 beforeAll(async () => {
   env = memoryEnv({ ...createNodeEnv(), logger: { log: () => {} }, network: createNetwork() });
-  const database = await env.openDatabase("source");
+  const database = await open(new Store(), blockLimits);
   const onFailure = (error: Error): never => {
     throw error;
   };
@@ -74,7 +77,7 @@ function sourceImages(): ImageMaker {
 }
 
 /** Sends a snapshot from member 1 to member 2 over a network that delivers what `alter` makes of it. */
-async function transfer(alter: Alter, clock: Clock = env.clock) {
+async function transfer(alter: Alter, clock: Clock = env.clock, accepted: string[] = []) {
   const membership = new Membership(source);
   const received = new ReceivedSnapshots(env, "member", imageBytesMax);
   const before = await env.disk.list("member");
@@ -96,6 +99,8 @@ async function transfer(alter: Alter, clock: Clock = env.clock) {
     },
   };
   const post: Network["post"] = async (request): Promise<PostResponse> => {
+    if (request.method === "GET")
+      return { status: 405, headers: { "accept-post": accepted.join(", ") }, body: text("") };
     const pieces: Uint8Array[] = [];
     for await (const piece of request.body as AsyncIterable<Uint8Array>) pieces.push(piece);
     const sent = { body: new Uint8Array(Buffer.concat(pieces)), trailers: request.trailers?.() ?? {} };
@@ -113,6 +118,7 @@ async function transfer(alter: Alter, clock: Clock = env.clock) {
   const sender = new SnapshotSender({
     clock,
     logger: senderLog,
+    compression: env.compression,
     network: { post, openStream: unused, serve: unused },
     local: { memberId: 1n, clusterId, peerUrls: () => [] },
     silenceMsMax: 5000,
@@ -187,6 +193,27 @@ test("a database arrives, with the digest of all that was sent", async () => {
   expect(counts.received.receivedBytes).toBeGreaterThan(0.9 * size);
   expect(counts.received.snapshotReceived).toMatchObject({ successes: 1, failures: 0, inflight: 0 });
 });
+
+test.each([
+  { accepted: [rowStreamType], trailers: ["content-digest"] },
+  { accepted: [rowStreamType, leafStreamType], trailers: [] },
+])(
+  "a stream with the trailers $trailers arrives, unless its message or its rows have changed",
+  async ({ accepted, trailers }) => {
+    let sent;
+    await takes((await transfer((arrival) => (sent = arrival), env.clock, accepted)).received);
+    expect(Object.keys(sent.trailers)).toEqual(trailers);
+    const streamAt = Buffer.from(sent.body).indexOf("etcdrow");
+    for (const at of [streamAt >> 1, streamAt - 1, streamAt + 7, streamAt + 500, sent.body.length - 1]) {
+      const { reachedRaft, left } = await transfer(
+        (arrival) => ({ ...arrival, body: flipped(arrival.body, at) }),
+        env.clock,
+        accepted,
+      );
+      expect({ at, reachedRaft, left }).toEqual({ at, reachedRaft: [], left: [] });
+    }
+  },
+);
 
 test("one without a digest, as Go etcd sends it, arrives too", async () => {
   const { reports, received } = await transfer(({ body }) => ({ body, trailers: {} }));
