@@ -11,7 +11,7 @@
  * Both passes must see the same rows: give them the same read transaction.
  */
 
-import { assert } from "@etcd-ts/api";
+import { assert, compareBytes, emptyBytes } from "@etcd-ts/api";
 import {
   bucketElementFlag,
   bucketHeaderSize,
@@ -30,6 +30,12 @@ export type RowVisitor = (key: Uint8Array, value: Uint8Array) => void;
 
 /** Visits the rows of a bucket in byte order of their keys; between two yields other work may be done. */
 export type RowSource = (bucket: string, visitor: RowVisitor) => Generator<undefined, void, undefined>;
+
+/** The first pass needs only the sizes of the values. */
+type SizeSource = (
+  bucket: string,
+  visitor: (key: Uint8Array, value: { readonly length: number }) => void,
+) => Generator<undefined, void, undefined>;
 
 interface Page {
   /** Given when all pages are known. */
@@ -58,6 +64,30 @@ const fillDenominator = 10;
 const transactionId = 2n;
 const encoder = new TextEncoder();
 
+const keyBufferBytes = 4096;
+
+/** There are millions of pages, so their keys share buffers. An array for each would take three times the memory. */
+class PackedPage implements Page {
+  id = 0;
+  readonly span: number;
+  readonly count: number;
+  readonly #keys: ArrayBufferLike;
+  readonly #keyAt: number;
+  readonly #keySize: number;
+
+  constructor({ span, count, firstKey }: Omit<Page, "id">) {
+    this.span = span;
+    this.count = count;
+    this.#keys = firstKey.buffer;
+    this.#keyAt = firstKey.byteOffset;
+    this.#keySize = firstKey.length;
+  }
+
+  get firstKey(): Uint8Array {
+    return new Uint8Array(this.#keys, this.#keyAt, this.#keySize);
+  }
+}
+
 /** Collects rows into pages, in order. */
 class PageFiller {
   readonly pages: Page[] = [];
@@ -65,7 +95,9 @@ class PageFiller {
   readonly #capacity: number;
   #count = 0;
   #size = pageHeaderSize;
-  #firstKey: Uint8Array = new Uint8Array(0);
+  #firstKey: Uint8Array = emptyBytes;
+  /** The unused part of the current buffer of keys. */
+  #keyRoom: Uint8Array = emptyBytes;
 
   constructor(pageSize: number) {
     this.#pageSize = pageSize;
@@ -75,7 +107,7 @@ class PageFiller {
   add(key: Uint8Array, payloadBytes: number): void {
     const size = elementSize + payloadBytes;
     if (this.#count > 0 && (this.#size + size > this.#capacity || this.#count === elementsMax)) this.#close();
-    if (this.#count === 0) this.#firstKey = key.slice();
+    if (this.#count === 0) this.#keepFirstKey(key);
     this.#count++;
     this.#size += size;
   }
@@ -85,9 +117,16 @@ class PageFiller {
     if (this.#count > 0 || this.pages.length === 0) this.#close();
   }
 
+  #keepFirstKey(key: Uint8Array): void {
+    if (key.length > this.#keyRoom.length) this.#keyRoom = new Uint8Array(Math.max(key.length, keyBufferBytes));
+    this.#keyRoom.set(key);
+    this.#firstKey = this.#keyRoom.subarray(0, key.length);
+    this.#keyRoom = this.#keyRoom.subarray(key.length);
+  }
+
   #close(): void {
     const span = Math.ceil(this.#size / this.#pageSize);
-    this.pages.push({ id: 0, span, count: this.#count, firstKey: this.#firstKey });
+    this.pages.push(new PackedPage({ span, count: this.#count, firstKey: this.#firstKey }));
     this.#count = 0;
     this.#size = pageHeaderSize;
   }
@@ -96,7 +135,7 @@ class PageFiller {
 /** Rows after which the first pass lets its driver do something else. */
 const rowsPerSlice = 128;
 
-function* layOutBucket(name: string, source: RowSource, pageSize: number): Generator<undefined, BucketLayout> {
+function* layOutBucket(name: string, source: SizeSource, pageSize: number): Generator<undefined, BucketLayout> {
   const leaves = new PageFiller(pageSize);
   yield* source(name, (key, value) => leaves.add(key, key.length + value.length));
   let count = 0;
@@ -104,8 +143,8 @@ function* layOutBucket(name: string, source: RowSource, pageSize: number): Gener
   const levels: Page[][] = [leaves.pages];
   for (let level = leaves.pages; level.length > 1; ) {
     const filler = new PageFiller(pageSize);
-    for (const page of level) {
-      filler.add(page.firstKey, page.firstKey.length);
+    for (const { firstKey } of level) {
+      filler.add(firstKey, firstKey.length);
       if (++count % rowsPerSlice === 0) yield;
     }
     filler.finish();
@@ -118,7 +157,7 @@ function* layOutBucket(name: string, source: RowSource, pageSize: number): Gener
 /** The first pass, in slices. `names` in byte order. */
 export function* layOutImage(
   names: readonly string[],
-  source: RowSource,
+  source: SizeSource,
   pageSize: number = 4096,
 ): Generator<undefined, ImageLayout> {
   const buckets: BucketLayout[] = [];
@@ -257,6 +296,7 @@ function startPage(page: Page, flags: number, paging: Paging): { bytes: Uint8Arr
 class LeafWriter {
   readonly bytes: Uint8Array;
   readonly #view: DataView;
+  readonly #page: Page;
   readonly #flags: number;
   readonly #dataStart: number;
   #element = pageHeaderSize;
@@ -266,6 +306,7 @@ class LeafWriter {
     const { bytes, view } = startPage(page, pageFlag.leaf, paging);
     this.bytes = bytes;
     this.#view = view;
+    this.#page = page;
     this.#flags = isRoot ? bucketElementFlag : 0;
     this.#dataStart = pageHeaderSize + page.count * elementSize;
     this.#data = this.#dataStart;
@@ -279,6 +320,10 @@ class LeafWriter {
     const view = this.#view;
     const element = this.#element;
     const data = this.#data;
+    assert(
+      element > pageHeaderSize || compareBytes(key, this.#page.firstKey) === 0,
+      "a leaf begins with the key that its branch has",
+    );
     view.setUint32(element, this.#flags, true);
     view.setUint32(element + 4, data - element, true);
     view.setUint32(element + 8, key.length, true);
@@ -294,12 +339,12 @@ function encodeBranch(page: Page, children: readonly Page[], paging: Paging): Ui
   const { bytes, view } = startPage(page, pageFlag.branch, paging);
   let element = pageHeaderSize;
   let data = pageHeaderSize + page.count * elementSize;
-  for (const child of children) {
+  for (const { id, firstKey } of children) {
     view.setUint32(element, data - element, true);
-    view.setUint32(element + 4, child.firstKey.length, true);
-    view.setBigUint64(element + 8, BigInt(child.id), true);
-    bytes.set(child.firstKey, data);
-    data += child.firstKey.length;
+    view.setUint32(element + 4, firstKey.length, true);
+    view.setBigUint64(element + 8, BigInt(id), true);
+    bytes.set(firstKey, data);
+    data += firstKey.length;
     element += elementSize;
   }
   return bytes;

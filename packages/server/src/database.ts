@@ -101,6 +101,12 @@ export interface PinnedDatabase {
   digest?(table: number, lo: Uint8Array, hi: Uint8Array | undefined): RowDigest | undefined;
   /** @internal Works like `Leaves.scan`. */
   readonly scanLeaves?: Leaves["scan"] | undefined;
+  /** @internal Visits the keys from `lo` on with the sizes of their values, which it neither decodes nor checks. */
+  readonly scanSizes?: ((table: number, lo: Uint8Array, visit: SizeVisitor) => void) | undefined;
+  /** @internal As `Database.isCold`. */
+  isCold?(): boolean;
+  /** @internal As `Database.fetch`. */
+  fetch?(table: number, key: Uint8Array, wanted: WantedRows): Promise<void> | undefined;
   /** Pinned reads of format 1 are not checked row by row: whoever reads a whole table passes its rows to this. */
   startCheck?(table: number): TableCheck | undefined;
   /** Call this once. Nothing may be read afterwards. */
@@ -137,8 +143,15 @@ export interface DatabaseIntegrity {
 /** @internal */
 export interface WantedRows {
   readonly rows: number;
+  /** Fewer rows are wanted once they have this size. */
+  readonly bytes?: number;
+  /** Whether they are wanted only for `scanSizes`. */
+  readonly isForSizes?: boolean;
   readonly reader: RowReader;
 }
+
+/** @internal The key is valid during the call, which must not read any database. False ends the scan. */
+export type SizeVisitor = (key: Uint8Array, valueBytes: number) => boolean;
 
 /** @internal Consecutive rows that match their checksums, and a leaf of format 2 that holds nothing else. All are views. */
 export interface Leaf {

@@ -77,7 +77,7 @@ function sourceImages(): ImageMaker {
 }
 
 /** Sends a snapshot from member 1 to member 2 over a network that delivers what `alter` makes of it. */
-async function transfer(alter: Alter, clock: Clock = env.clock, accepted: string[] = []) {
+async function transfer(alter: Alter, clock: Clock = env.clock, accepted = "") {
   const membership = new Membership(source);
   const received = new ReceivedSnapshots(env, "member", imageBytesMax);
   const before = await env.disk.list("member");
@@ -99,8 +99,7 @@ async function transfer(alter: Alter, clock: Clock = env.clock, accepted: string
     },
   };
   const post: Network["post"] = async (request): Promise<PostResponse> => {
-    if (request.method === "GET")
-      return { status: 405, headers: { "accept-post": accepted.join(", ") }, body: text("") };
+    if (request.method === "GET") return { status: 405, headers: { "accept-post": accepted }, body: text("") };
     const pieces: Uint8Array[] = [];
     for await (const piece of request.body as AsyncIterable<Uint8Array>) pieces.push(piece);
     const sent = { body: new Uint8Array(Buffer.concat(pieces)), trailers: request.trailers?.() ?? {} };
@@ -195,8 +194,8 @@ test("a database arrives, with the digest of all that was sent", async () => {
 });
 
 test.each([
-  { accepted: [rowStreamType], trailers: ["content-digest"] },
-  { accepted: [rowStreamType, leafStreamType], trailers: [] },
+  { accepted: rowStreamType, trailers: ["content-digest"] },
+  { accepted: `${rowStreamType}, ${leafStreamType}`, trailers: [] },
 ])(
   "a stream with the trailers $trailers arrives, unless its message or its rows have changed",
   async ({ accepted, trailers }) => {

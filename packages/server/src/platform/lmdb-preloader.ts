@@ -6,11 +6,10 @@
  */
 
 import fs from "node:fs";
-import { compareBytes } from "@etcd-ts/api";
+import { compareKey, uint16At } from "../storage/blocks/fields.js";
 import {
   depthMax,
   isKnownLayout,
-  keyOf,
   metaField,
   nodeField,
   nodeKind,
@@ -91,7 +90,7 @@ export class LmdbPreloader {
       const page = this.#page(number, depth);
       const at = lastNodeUpTo(page, key);
       if ((page.readUInt16LE(pageHeader.flags) & pageKind.mask) === pageKind.branch) number = page.readUIntLE(at, 6);
-      else if (compareBytes(keyOf(page, at), key) !== 0) return undefined;
+      else if (compareNode(page, at, key) !== 0) return undefined;
       else return { page, at, valueAt: at + nodeField.bytes + key.length };
     }
     return undefined;
@@ -114,6 +113,11 @@ export class LmdbPreloader {
   }
 }
 
+function compareNode(page: Buffer, at: number, key: Uint8Array): number {
+  const start = at + nodeField.bytes;
+  return compareKey(page, start, start + uint16At(page, at + nodeField.keySize), key);
+}
+
 /** The offset of the last node whose key is not above `key`, or of the first. The first key of a branch is not used. */
 function lastNodeUpTo(page: Buffer, key: Uint8Array): number {
   const nodeAt = (position: number): number => pageHeader.bytes + page.readUInt16LE(pageHeader.bytes + 2 * position);
@@ -121,7 +125,7 @@ function lastNodeUpTo(page: Buffer, key: Uint8Array): number {
   let hi = page.readUInt16LE(pageHeader.lower) >> 1;
   while (lo < hi) {
     const middle = (lo + hi) >>> 1;
-    if (compareBytes(keyOf(page, nodeAt(middle)), key) <= 0) lo = middle + 1;
+    if (compareNode(page, nodeAt(middle), key) <= 0) lo = middle + 1;
     else hi = middle;
   }
   return nodeAt(lo - 1);

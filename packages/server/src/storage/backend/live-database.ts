@@ -63,6 +63,9 @@ class Place {
       scan: (table, lo, hi, visit) => pinned.scan(table, lo, hi, visit),
       digest: (table, lo, hi) => pinned.digest?.(table, lo, hi),
       scanLeaves: pinned.scanLeaves,
+      scanSizes: pinned.scanSizes,
+      isCold: () => pinned.isCold?.() === true,
+      fetch: (table, key, wanted) => pinned.fetch?.(table, key, wanted),
       startCheck: (table) => pinned.startCheck?.(table),
       release: () => {
         pinned.release();
@@ -193,7 +196,7 @@ export class LiveDatabase implements RowStore {
       pace,
       checkpoint,
       chunkBytes: Math.min(chunkBytesMax, Math.max(chunk.bytesMin, this.size().sizeInUseBytes * chunk.share)),
-      backlogBytesMax: chunkBytesMax / 4,
+      chunkBytesMax,
       betweenCommits: (work) => this.#enqueue(work),
     });
     this.#copy = copying;

@@ -190,22 +190,29 @@ export class BlockDatabase implements RowStore, DatabaseIntegrity {
   }
 
   /** @internal */
-  fetch(
+  fetch(table: number, key: Uint8Array, wanted: WantedRows): Promise<void> | undefined {
+    return this.#fetch(() => this.#reader, table, key, wanted);
+  }
+
+  /** Each round asks `readerNow` again, because a commit or a release may have ended the last round's reader. */
+  #fetch(
+    readerNow: () => TreeReader | undefined,
     table: number,
     key: Uint8Array,
     wanted: WantedRows,
     rounds: number = fetchRoundsMax,
   ): Promise<void> | undefined {
     const fetcher = this.#fetcher;
-    if (fetcher === undefined || this.#isClosed || rounds === 0) return undefined;
+    const reader = readerNow();
+    if (fetcher === undefined || reader === undefined || this.#isClosed || rounds === 0) return undefined;
     try {
-      const { ids, isComplete } = this.#reader.missingBlocks(table, key, wanted.rows, (id) => fetcher.isInMemory(id));
+      const { ids, isComplete } = reader.missingBlocks(table, key, wanted, (id) => fetcher.isInMemory(id));
       const [first, ...others] = ids.map((id) => fetcher.fetch(id, wanted.reader));
       const fetched = others.length === 0 ? first : Promise.all([first, ...others]).then(() => {});
       if (isComplete) return fetched;
       const kept = key.slice();
       return fetched?.then(() =>
-        wanted.reader.hasEnded?.() ? undefined : this.fetch(table, kept, wanted, rounds - 1),
+        wanted.reader.hasEnded?.() ? undefined : this.#fetch(readerNow, table, kept, wanted, rounds - 1),
       );
     } catch {
       // The read meets the same error, and reports it.
@@ -327,6 +334,9 @@ export class BlockDatabase implements RowStore, DatabaseIntegrity {
       get: (table, key) => read(() => reader.get(table, key)),
       scan: (table, lo, hi, visit) => read(() => reader.scan(table, lo, hi, visit)),
       scanLeaves: (table, lo, visit) => read(() => reader.scanLeaves(table, lo, visit)),
+      scanSizes: (table, lo, visit) => read(() => reader.scanSizes(table, lo, visit)),
+      isCold: () => this.isCold(),
+      fetch: (table, key, wanted) => this.#fetch(() => (isReleased ? undefined : reader), table, key, wanted),
       digest: (table, lo, hi) => read(() => reader.digest(table, lo, hi)),
       release: () => {
         if (!isReleased) end();

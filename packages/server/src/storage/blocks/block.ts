@@ -42,12 +42,14 @@ const entryBytes = 12;
 export class Block {
   readonly bytes: Uint8Array;
   readonly count: number;
+  readonly isBranch: boolean;
   readonly #keysAt: number;
   readonly #valuesAt: number;
 
   constructor(bytes: Uint8Array) {
     this.bytes = bytes;
     this.count = bytes[1] ?? 0;
+    this.isBranch = bytes[0] === blockKind.branch;
     this.#keysAt = entriesAt + this.count * entryBytes;
     this.#valuesAt = this.#keyAt(this.count);
   }
@@ -65,10 +67,6 @@ export class Block {
   /** The bytes of all keys and uncompressed values. */
   get entryBytes(): number {
     return this.decodedSize - this.#keysAt;
-  }
-
-  get isBranch(): boolean {
-    return this.bytes[0] === blockKind.branch;
   }
 
   /** Whether the header describes these bytes, and the keys ascend. The bytes may be anything. */
@@ -134,26 +132,50 @@ export class Block {
 
   /** The position of the first entry whose key is not below `key`; `count` when there is none. */
   lowerBound(key: Uint8Array): number {
-    let lo = 0;
-    let hi = this.count;
-    while (lo < hi) {
-      const middle = (lo + hi) >>> 1;
-      if (this.compare(middle, key) < 0) lo = middle + 1;
-      else hi = middle;
-    }
-    return lo;
+    const found = this.#search(key);
+    return found < 0 ? ~found : found;
   }
 
   /** The position of the entry with this key, or −1. */
   find(key: Uint8Array): number {
-    const position = this.lowerBound(key);
-    return position < this.count && this.compare(position, key) === 0 ? position : -1;
+    return Math.max(-1, this.#search(key));
   }
 
   /** The entry of a branch below which `key` belongs. */
   childFor(key: Uint8Array): number {
-    const position = this.lowerBound(key);
-    return position < this.count && this.compare(position, key) === 0 ? position : Math.max(0, position - 1);
+    const found = this.#search(key);
+    return found < 0 ? Math.max(0, ~found - 1) : found;
+  }
+
+  /**
+   * Returns the position of the entry with this key, or the complement of the position where it would be. The revisions in
+   * a block differ only in their last bytes, so a comparison skips the prefix that `key` shares with both bounds.
+   */
+  #search(key: Uint8Array): number {
+    const { bytes } = this;
+    let lo = 0;
+    let hi = this.count;
+    let sharedWithLo = 0;
+    let sharedWithHi = 0;
+    while (lo < hi) {
+      const middle = (lo + hi) >>> 1;
+      const start = this.#keyAt(middle);
+      const size = this.#keyAt(middle + 1) - start;
+      const sharedMax = Math.min(size, key.length);
+      let shared = Math.min(sharedWithLo, sharedWithHi);
+      while (shared < sharedMax && bytes[start + shared] === key[shared]) shared++;
+      const order =
+        shared < sharedMax ? (bytes[start + shared] as number) - (key[shared] as number) : size - key.length;
+      if (order === 0) return middle;
+      if (order < 0) {
+        lo = middle + 1;
+        sharedWithLo = shared;
+      } else {
+        hi = middle;
+        sharedWithHi = shared;
+      }
+    }
+    return ~lo;
   }
 
   /**

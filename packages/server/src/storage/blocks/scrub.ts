@@ -66,7 +66,7 @@ function isStored({ raw }: BlockSource, root: Root): boolean {
 /** Returns the leaf's size. */
 function checkLeaf(source: BlockSource, table: number, reference: Reference, findings: ScrubFinding[]): number {
   const stored = readBlock(source, table, reference);
-  const leaf = stored.decodeInto(buffer.take(stored.decodedSize), source.codec);
+  const leaf = stored.isPlain ? stored : stored.decodeInto(buffer.take(stored.decodedSize), source.codec);
   for (let position = 0; position < leaf.count; position++) {
     if (isDeleted(reference, position) || leaf.isIntact(position, source.codec)) continue;
     const row = { table, key: leaf.key(position).slice(), value: leaf.value(position).slice() };

@@ -3,8 +3,8 @@
  * its checksum, so a row is either returned as it was written, or known not to exist, or `BlockDamage` is thrown.
  */
 
-import { assert, compareBytes } from "@etcd-ts/api";
-import type { DatabaseRowVisitor, LeafVisitor, RowDigest } from "../../database.js";
+import { assert, compareBytes, emptyBytes } from "@etcd-ts/api";
+import type { DatabaseRowVisitor, LeafVisitor, RowDigest, SizeVisitor, WantedRows } from "../../database.js";
 import { BufferPool } from "../backend/buffer-pool.js";
 import { describeRow } from "../checksums/damage.js";
 import { TableDigest } from "../checksums/table-digest.js";
@@ -20,6 +20,12 @@ import type { Root, Tree } from "./root.js";
 export interface Cursor {
   /** Undefined at the end of the table. */
   next: Uint8Array | undefined;
+}
+
+interface SizeScan {
+  readonly table: number;
+  readonly lo: Uint8Array;
+  readonly visit: SizeVisitor;
 }
 
 /** A visitor may read, too, so each scan that is under way has a buffer of its own. */
@@ -97,6 +103,35 @@ export class TreeReader {
     }
   }
 
+  /** See `PinnedDatabase.scanSizes`. A leaf of one row is not read, because its branch has its key and its size. */
+  scanSizes(table: number, lo: Uint8Array, visit: SizeVisitor): void {
+    const tree = this.#root.trees[table];
+    if (tree !== undefined) this.#sizesBelow({ table, lo, visit }, emptyBytes, tree.top, tree.height);
+  }
+
+  /** `firstKey` is empty for a block that is or was the top of its tree. Returns false when the visitor has ended the scan. */
+  #sizesBelow(scan: SizeScan, firstKey: Uint8Array, reference: Reference, height: number): boolean {
+    const { table, lo, visit } = scan;
+    if (height > 1) {
+      for (let position = this.#branch(table, reference).childFor(lo); position < reference.entries; position++) {
+        // The branches below may have displaced this one from the cache.
+        const branch = this.#branch(table, reference);
+        if (!this.#sizesBelow(scan, branch.key(position), branch.reference(position), height - 1)) return false;
+      }
+      return true;
+    }
+    if (reference.entries === 1 && firstKey.length > 0) {
+      return compareBytes(firstKey, lo) < 0 || visit(firstKey, reference.bytes - firstKey.length);
+    }
+    const leaf = readBlock(this.#source, table, reference);
+    assert(!leaf.isBranch, "all leaves are at the same depth");
+    for (let position = leaf.lowerBound(lo); position < leaf.count; position++) {
+      const key = leaf.key(position);
+      if (!isDeleted(reference, position) && !visit(key, leaf.size(position) - key.length)) return false;
+    }
+    return true;
+  }
+
   /** The digest of the rows with lo ≤ key < hi, from the references on two paths through the tree. No value is read. */
   digest(table: number, lo: Uint8Array, hi: Uint8Array | undefined): RowDigest {
     const digest = new TableDigest();
@@ -124,19 +159,20 @@ export class TreeReader {
   }
 
   /**
-   * The blocks that reading `rows` rows from `key` on needs first, and that are neither cached nor `isInMemory`. The
+   * The blocks that reading the wanted rows from `key` on needs first, and that are neither cached nor `isInMemory`. The
    * search ends at such a branch, so `isComplete` says whether there are no others.
    */
   missingBlocks(
     table: number,
     key: Uint8Array,
-    rows: number,
+    { rows, bytes = Number.POSITIVE_INFINITY, isForSizes = false }: WantedRows,
     isInMemory: (id: number) => boolean,
   ): { readonly ids: number[]; readonly isComplete: boolean } {
     const tree = this.#root.trees[table];
     const ids: number[] = [];
     let from: Uint8Array | undefined = key;
-    for (let left = rows; tree !== undefined && from !== undefined && left > 0; ) {
+    let leftBytes = bytes;
+    for (let left = rows; tree !== undefined && from !== undefined && left > 0 && leftBytes > 0; ) {
       let reference = tree.top;
       let next: Uint8Array | undefined;
       for (let height = tree.height; height > 1; height--) {
@@ -149,9 +185,11 @@ export class TreeReader {
       }
       // Scans do not use the cache.
       const isCached = rows === 1 && this.#cache.leaves.get(reference.id) !== undefined;
-      if (!isCached && !isInMemory(reference.id)) ids.push(reference.id);
+      const isRead = !isForSizes || reference.entries > 1;
+      if (isRead && !isCached && !isInMemory(reference.id)) ids.push(reference.id);
       // The first row may be the last of its leaf.
       left -= from === key ? 1 : Math.max(1, reference.rows);
+      if (from !== key) leftBytes -= reference.bytes;
       from = next;
     }
     return { ids, isComplete: true };

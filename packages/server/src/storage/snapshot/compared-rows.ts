@@ -39,6 +39,9 @@ export async function pinCompared(
     get: (table, key) => pinned.get(table, key),
     scan: (table, lo, hi, visit) => pinned.scan(table, lo, hi, visit),
     scanLeaves: pinned.scanLeaves,
+    scanSizes: pinned.scanSizes,
+    isCold: () => pinned.isCold?.() === true,
+    fetch: (table, key, wanted) => pinned.fetch?.(table, key, wanted),
     startCheck,
     release: () => pinned.release(),
   };

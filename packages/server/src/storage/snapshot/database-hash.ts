@@ -6,7 +6,7 @@
 import { bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
 import type { PinnedDatabase } from "../../database.js";
 import type { Clock, Digest } from "../../env.js";
-import { timeSlices, whenDone } from "../../scheduler/slices.js";
+import { Slices } from "../../scheduler/slices.js";
 import { Pin } from "./pin.js";
 import { PinnedRows } from "./pinned-rows.js";
 
@@ -22,11 +22,8 @@ export async function hashDatabase(
   const pin = new Pin(env.clock, pinned, aborted);
   try {
     pin.check();
-    const slice = timeSlices(env.clock, hashTask(new PinnedRows(pinned), env.digest));
-    return await whenDone(env.clock, () => {
-      pin.check();
-      return slice();
-    });
+    const rows = new PinnedRows(pinned);
+    return await rows.run(hashTask(rows, env.digest), new Slices(env.clock), pin);
   } finally {
     pin.release();
   }

@@ -15,7 +15,7 @@ import { type ConfState, confStateOf, type Member, memberFromJson, parseExact } 
 import { readUint64 } from "@etcd-ts/store/internal/rows";
 import type { PinnedDatabase } from "../../database.js";
 import type { Clock } from "../../env.js";
-import { queueOf, Slices, timeSlices, whenDone } from "../../scheduler/slices.js";
+import { Slices } from "../../scheduler/slices.js";
 import { bytesPerSecondMin, graceMs, type ImageAbortedError, Pin } from "./pin.js";
 import { PinnedRows } from "./pinned-rows.js";
 
@@ -74,14 +74,8 @@ export class DatabaseImage implements ImageFacts {
     try {
       pin.check();
       const rows = new PinnedRows(pinned);
-      const layOut = timeSlices(
-        clock,
-        layOutImage(rows.names, (bucket, visitor) => rows.visit(bucket, visitor)),
-      );
-      const layout = await whenDone(queueOf(clock, "transfers"), () => {
-        pin.check();
-        return layOut();
-      });
+      const layOut = layOutImage(rows.names, (bucket, visitor) => rows.visitSizes(bucket, visitor));
+      const layout = await rows.run(layOut, new Slices(clock, "transfers"), pin);
       pin.allow(graceMs + (layout.sizeBytes / bytesPerSecondMin) * 1000);
       return new DatabaseImage(clock, pin, rows, layout, filter);
     } catch (error) {
@@ -90,7 +84,10 @@ export class DatabaseImage implements ImageFacts {
     }
   }
 
-  /** The bytes of the file, in order, once. Pieces are the caller's. Throws `ImageAbortedError`. */
+  /**
+   * The bytes of the file, in order, once. Pieces are the caller's. Throws `ImageAbortedError`, and before the last piece
+   * `DatabaseDamagedError`.
+   */
   pieces(): AsyncGenerator<Uint8Array> {
     return this.#filter(this.#pieces());
   }
@@ -106,11 +103,10 @@ export class DatabaseImage implements ImageFacts {
         piece = new Uint8Array(piece.buffer, piece.byteOffset, piece.length + page.length);
       } else {
         if (piece.length > 0) yield piece;
-        this.#pin.check();
         piece = page;
       }
-      if (!slices.isOver) continue;
-      await slices.next();
+      if (this.#rows.fetching !== undefined) await this.#rows.fetching;
+      if (slices.isOver) await slices.next();
       this.#pin.check();
     }
     yield piece;

@@ -255,3 +255,30 @@ test("a defragmentation ends although each commit appends more than a chunk", as
   expect(last).toBeLessThan(3000);
   expect(contentOf(live)).toHaveLength(last);
 });
+
+test("a writer goes on during a slow chunk of a defragmentation, until it has written half of what was read", async () => {
+  const live = new LiveDatabase(await open(new Store()));
+  let last = 0;
+  const append = (length) =>
+    commit(
+      live,
+      Array.from({ length }, () => put(++last, noise(1000))),
+      keyTable,
+    );
+  await append(300);
+  const target = new Store();
+  let [commits, resume] = [0, undefined];
+  target.commit = async (batch) => {
+    if (++commits === 20) await new Promise((resolve) => (resume = resolve));
+    return Store.prototype.commit.call(target, batch);
+  };
+  const moving = live.moveTo(await open(target), { ...plainMove, chunkBytesMax: 10_000 });
+  await expect.poll(() => resume).toBeDefined();
+  for (let left = 10; left > 0; left--) await pause();
+  while (last < 600 && (await Promise.race([append(1), pause().then(() => false)])));
+  expect(last - 300).toBeGreaterThan(100);
+  expect(last - 300).toBeLessThan(125);
+  resume();
+  await moving;
+  expect(contentOf(live)).toHaveLength(last);
+});

@@ -11,18 +11,24 @@ import { assert, compareBytes, emptyBytes } from "@etcd-ts/api";
 import type { Row, RowVisitor } from "@etcd-ts/bbolt";
 import { type BucketName, bucketNames } from "@etcd-ts/store";
 import { keyAfter, type Leaf, type PinnedDatabase, tableNames } from "../../database.js";
+import type { Slices } from "../../scheduler/slices.js";
 import { decodeLongRow, overflowTable } from "../backend/long-rows.js";
+import { ReadAhead, type ScanStep } from "../backend/read-ahead.js";
 
-const chunkRowsMax = 256;
-const chunkBytesMax = 256 * 1024;
+const chunk: ScanStep = { rows: 256, bytes: 256 << 10 };
+const chunkOfSizes: ScanStep = { rows: 1024, bytes: 512 << 10, isForSizes: true };
 
 export class PinnedRows {
+  /** It is set while the next chunk is read from the disk. A reader that does not await it may block the event loop. */
+  fetching: Promise<void> | undefined;
   readonly #pinned: PinnedDatabase;
+  readonly #readAhead: ReadAhead;
   /** By table; sorted. They are few, as only administrators make them. */
   readonly #longRows = new Map<number, Row[]>();
 
   constructor(pinned: PinnedDatabase) {
     this.#pinned = pinned;
+    this.#readAhead = new ReadAhead(pinned);
     const check = pinned.startCheck?.(overflowTable);
     const overflow: Row[] = [];
     pinned.scan(overflowTable, emptyBytes, undefined, (hashed, stored) => {
@@ -71,10 +77,11 @@ export class PinnedRows {
         }
         visitor(key, value);
         bytes += key.length + value.length;
-        if (++rows < chunkRowsMax && bytes < chunkBytesMax) return true;
+        if (++rows < chunk.rows && bytes < chunk.bytes) return true;
         last = key.slice();
         return false;
       });
+      this.#fetch(table, last, chunk);
       yield;
     }
     check?.finish();
@@ -99,13 +106,57 @@ export class PinnedRows {
         }
         visitor(leaf);
         rows += leaf.rows.length;
-        if (rows < chunkRowsMax && bytes < chunkBytesMax) return true;
+        if (rows < chunk.rows && bytes < chunk.bytes) return true;
         next = keyAfter(leaf.rows.at(-1)?.key ?? from);
         return false;
       });
+      this.#fetch(table, next, chunk);
       yield;
     }
     check?.finish();
+  }
+
+  /** As `visit`, for a visitor that needs only the sizes of the values. It may leave the values unchecked. */
+  *visitSizes(
+    bucket: string,
+    visitor: (key: Uint8Array, value: { readonly length: number }) => void,
+  ): Generator<undefined, void, undefined> {
+    const { scanSizes } = this.#pinned;
+    if (scanSizes === undefined || bucket !== "key") return yield* this.visit(bucket, visitor);
+    const table = tableOf(bucket);
+    for (let next: Uint8Array | undefined = emptyBytes; next !== undefined; ) {
+      const from: Uint8Array = next;
+      let rows = 0;
+      let bytes = 0;
+      next = undefined;
+      scanSizes(table, from, (key, length) => {
+        visitor(key, { length });
+        bytes += key.length + length;
+        if (++rows < chunkOfSizes.rows && bytes < chunkOfSizes.bytes) return true;
+        next = keyAfter(key);
+        return false;
+      });
+      this.#fetch(table, next, chunkOfSizes);
+      yield;
+    }
+  }
+
+  /** Carries a task that visits these rows to its end. `pin.check` throws once they must not be read. */
+  async run<Result>(task: Generator<undefined, Result>, slices: Slices, pin: { check(): void }): Promise<Result> {
+    for (;;) {
+      pin.check();
+      const step = task.next();
+      if (step.done === true) return step.value;
+      if (this.fetching !== undefined) await this.fetching;
+      if (slices.isOver) await slices.next();
+    }
+  }
+
+  #fetch(table: number, from: Uint8Array | undefined, step: ScanStep): void {
+    if (from === undefined) return;
+    this.fetching = this.#readAhead.fetch(table, from, step)?.then(() => {
+      this.fetching = undefined;
+    });
   }
 }
 

@@ -3,6 +3,9 @@
  * sends a newer one has given up this one, and may be another leader.
  */
 
+/** A look at the free space is a system call, and pieces are small. */
+const uncheckedBytesMax = 512 << 10;
+
 export class Reception {
   /** The sending leader's. */
   readonly term: number;
@@ -41,13 +44,17 @@ export class Reception {
   /** The pieces of the body, until it is given up; the rest is not read then. */
   async *pieces(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     const pieces = body[Symbol.asyncIterator]();
-    for (;;) {
-      this.check();
+    for (let uncheckedBytes = uncheckedBytesMax; ; ) {
+      if (this.#reason !== undefined || uncheckedBytes >= uncheckedBytesMax) {
+        this.check();
+        uncheckedBytes = 0;
+      }
       const next = await new Promise<IteratorResult<Uint8Array>>((resolve, reject) => {
         this.#interrupt = reject;
         pieces.next().then(resolve, reject);
       });
       if (next.done === true) return;
+      uncheckedBytes += next.value.length;
       yield next.value;
     }
   }

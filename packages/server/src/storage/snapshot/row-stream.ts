@@ -39,7 +39,7 @@ export interface RowStreamCodec {
   readonly compression: Compression;
 }
 
-type StreamedRows = Pick<PinnedRows, "visit" | "visitLeaves">;
+type StreamedRows = Pick<PinnedRows, "visit" | "visitLeaves" | "fetching">;
 
 /** One block is compressed off the event loop while the next is read. `check` throws once `rows` must not be read. */
 export async function* writeRowStream(
@@ -74,6 +74,7 @@ export async function* writeRowStream(
       void Promise.allSettled([previous]);
       yield* ready;
     }
+    if (rows.fetching !== undefined) await rows.fetching;
     if (slices.isOver) await slices.next();
     check();
   }
@@ -132,16 +133,37 @@ export class BodyReader {
   /** Fewer than `size` bytes only at the end of the body. */
   async take(size: number): Promise<Uint8Array> {
     while (this.#available < size) {
-      const next = await this.#body.next();
-      if (next.done === true) break;
-      this.#pieces.push(next.value);
-      this.#available += next.value.length;
+      const piece = await this.#next();
+      if (piece === undefined) break;
+      this.#pieces.push(piece);
     }
     const bytes = this.#pieces.length === 1 ? (this.#pieces[0] as Uint8Array) : concatBytes(this.#pieces);
     const rest = bytes.subarray(size);
     this.#pieces = rest.length > 0 ? [rest] : [];
     this.#available = rest.length;
     return bytes.subarray(0, size);
+  }
+
+  /** Fills `target` while the pieces arrive, so that none is kept. Returns false if the body ends before that. */
+  async fill(target: Uint8Array): Promise<boolean> {
+    let filled = 0;
+    while (filled < target.length) {
+      const piece = this.#pieces.shift() ?? (await this.#next());
+      if (piece === undefined) return false;
+      const size = Math.min(piece.length, target.length - filled);
+      target.set(piece.subarray(0, size), filled);
+      filled += size;
+      this.#available -= size;
+      if (size < piece.length) this.#pieces.unshift(piece.subarray(size));
+    }
+    return true;
+  }
+
+  async #next(): Promise<Uint8Array | undefined> {
+    const next = await this.#body.next();
+    if (next.done === true) return undefined;
+    this.#available += next.value.length;
+    return next.value;
   }
 
   async *rest(): AsyncGenerator<Uint8Array> {
@@ -153,6 +175,7 @@ export class BodyReader {
 /**
  * Calls `add` for each row and `addLeaf` for each leaf, and waits for the promises that they may return. Resolves only when
  * the stream was complete and the body has ended. Rejects with `ImageFormatError`, or with what ended the body.
+ * The views are valid during a call only.
  */
 export async function readRowStream(
   { digest, compression }: RowStreamCodec,
@@ -165,6 +188,14 @@ export async function readRowStream(
     const bytes = await body.take(size);
     return bytes.length === size ? bytes : refuse("it ends early");
   };
+  let buffer: Uint8Array = emptyBytes;
+  const takeBlock = async (size: number): Promise<Uint8Array> => {
+    // A larger block gets memory only as its bytes arrive.
+    if (size > blockBytes) return take(size);
+    if (size > buffer.length) buffer = new Uint8Array(Math.min(blockBytes, 2 * size));
+    const block = buffer.subarray(0, size);
+    return (await body.fill(block)) ? block : refuse("it ends early");
+  };
   const hasLeaves = compareBytes(await take(magic.length), leafMagic) === 0;
   for (let crc = 0, total = 0; ; ) {
     const header = viewOf(await take(blockHeaderBytes));
@@ -172,7 +203,7 @@ export async function readRowStream(
     total += size;
     if (size > blockBytesMax || storedSize > size) refuse("a block has a wrong size");
     if (total > bytesMax) refuse(`it exceeds ${bytesMax} bytes`);
-    const stored = await take(storedSize);
+    const stored = await takeBlock(storedSize);
     const raw =
       storedSize === size
         ? stored
