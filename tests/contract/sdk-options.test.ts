@@ -334,6 +334,15 @@ it.each([
   expect(await written(write(await keys.get("b")))).toBe(expiring.lease);
 });
 
+it("list and count read the current keys when a mutex is their options", async () => {
+  const session = await Session.create(other.client);
+  const mutex = new Mutex(session, "mutex");
+  await mutex.lock();
+  await keys.put("c", "4", mutex);
+  expect([values(await take(keys.list(mutex))), await keys.count(mutex)]).toEqual(["2 3 4", 3]);
+  await session.close();
+});
+
 it("refuses an entry or a lock of which it would use nothing", async () => {
   await expect(keys.delete("a", await keys.get("a"))).rejects.toThrow('use "ifRevision"');
   expect(() => putA(held)).toThrow(TypeError);

@@ -24,9 +24,9 @@ export function whenSet(advice: string): Advice {
   return (value) => (value ? advice : undefined);
 }
 
-/** Whether the options are a lock or a term. A program passes one for its `signal`, as the types allow. */
+/** Whether the options are a lock, a mutex or a term. A program passes one for its `signal`, as the types allow. */
 export function isLock(options: object): boolean {
-  return "fence" in options && "isHeld" in options;
+  return "signal" in options && "isHeld" in options;
 }
 
 /** Whether the options are an entry. A program passes one for its `lease`, as the types allow. */
