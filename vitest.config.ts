@@ -28,6 +28,7 @@ const etcd3Contracts = ["tests/contract/etcd3-*.test.ts"];
 const mocking = [
   "packages/backup/src/free-space.test.ts",
   "packages/client/src/socket-transport.test.ts",
+  "packages/ctl/src/doctor/survey.test.ts",
   "packages/grpc/src/core/hostile.test.ts",
   "packages/grpc/src/sockets/long-timer.test.ts",
   "packages/store/src/txn/large-txn.test.ts",

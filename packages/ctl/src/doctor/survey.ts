@@ -29,21 +29,29 @@ export interface Survey {
 
 /** With the default timeouts, an election is over after this, and a leader without a quorum has stepped down. */
 const settleMs = 2500;
-/** A new backup history becomes current after 20 seconds. These surveys take 30, after which the finding is reported. */
-const historySurveysMax = 12;
+/** A new backup history becomes current after 20 seconds. One that still waits after this time is reported. */
+const historyWaitMs = 30_000;
 /** Clusters have up to nine members, with one or two URLs each. */
 const advertisedUrlsMax = 64;
 
 /** Waits out the states that end by themselves. `notify` gets a line for the user before a long wait. */
 export async function surveyCluster(connected: Connected, notify: (line: string) => void): Promise<Survey> {
-  const again = (): Promise<Survey> => delay(settleMs).then(() => surveyOnce(connected));
-  let survey = await surveyOnce(connected);
-  if (isUnsettled(survey.state)) survey = await again();
-  for (let count = 0; count < historySurveysMax && awaitsHistory(survey.state); count++) {
-    if (count === 0) notify("Waiting up to 30 seconds for the cluster's new backup history to become current.\n");
-    survey = await again();
-  }
+  let survey = await surveySettled(connected);
+  if (!awaitsHistory(survey.state)) return survey;
+  notify("Waiting up to 30 seconds for the cluster's new backup history to become current.\n");
+  const endMs = performance.now() + historyWaitMs;
+  do {
+    await delay(settleMs);
+    survey = await surveySettled(connected);
+  } while (awaitsHistory(survey.state) && performance.now() < endMs);
   return survey;
+}
+
+async function surveySettled(connected: Connected): Promise<Survey> {
+  const first = await surveyOnce(connected);
+  if (!isUnsettled(first.state)) return first;
+  await delay(settleMs);
+  return surveyOnce(connected);
 }
 
 /** A severe finding is reported without delay. */
