@@ -1,4 +1,7 @@
-/** Loaded into a member by `--import`. At each SIGUSR2 it writes a `CostSample` to standard error, as a line of JSON. */
+/**
+ * Loaded into a member by `--import`. At each SIGUSR2 it writes a `CostSample` to standard error, as a line of JSON.
+ * At a SIGWINCH it collects garbage first, which needs `--expose-gc`.
+ */
 
 import { writeSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -19,7 +22,7 @@ function usedBytes(): number {
 
 if (isMainThread) {
   let last: { readonly profiler: GCProfiler; readonly bytes: number } | undefined;
-  process.on("SIGUSR2", () => {
+  const sample = (): void => {
     const bytes = usedBytes();
     const allocated = last?.profiler.stop().statistics.length === 0 ? { allocatedBytes: bytes - last.bytes } : {};
     const costSample: CostSample = { ...allocated, files: Object.keys(createRequire(import.meta.url).cache) };
@@ -27,5 +30,11 @@ if (isMainThread) {
     const profiler = new GCProfiler();
     profiler.start();
     last = { profiler, bytes: usedBytes() };
+  };
+  process.on("SIGUSR2", sample);
+  process.on("SIGWINCH", () => {
+    // The first collection may only finish one that had begun.
+    for (let i = 0; i < 2; i++) globalThis.gc?.();
+    sample();
   });
 }

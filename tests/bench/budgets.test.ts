@@ -38,6 +38,7 @@ describe("the etcd program", () => {
     // Optimized code allocates less, and when it is ready depends on the machine. The large young generation makes
     // collections rare, and the synchronous sweeping frees buffers only within one.
     const v8Flags = [
+      "--expose-gc",
       "--no-opt",
       "--no-maglev",
       "--min-semi-space-size=64",
@@ -61,6 +62,12 @@ describe("the etcd program", () => {
     const learner = { peerURLs: [`http://127.0.0.1:${(silentPeer.address() as AddressInfo).port}`], isLearner: true };
     expect(await member.post("/v3/cluster/member/add", JSON.stringify(learner))).toMatchObject({ status: 200 });
     side = new Side(member);
+    // A member that idles between its first calls collects garbage then, which must not make later calls dearer.
+    for (let call = 0; call < 8; call++) {
+      await sample("SIGWINCH");
+      const load = { ...side.load, steps: new Steps({ end: 1 }) };
+      await runClosedLoop({ ...side.target, connections: 1, streams: 1, work: () => new PutWork(load) });
+    }
     await side.fill(batchCalls);
   });
 
@@ -70,9 +77,9 @@ describe("the etcd program", () => {
     silentPeer.close();
   });
 
-  async function sample(): Promise<CostSample> {
+  async function sample(signal = "SIGUSR2"): Promise<CostSample> {
     const logged = on(lines, "line");
-    process.kill(member.pid, "SIGUSR2");
+    process.kill(member.pid, signal);
     for await (const [line] of logged) if (line.startsWith('{"costSample"')) return JSON.parse(line).costSample;
     throw new Error("the log has ended");
   }

@@ -10,8 +10,11 @@ import type { Gunzip } from "./message-reader.js";
 import { encodeMetadata } from "./metadata.js";
 import type { ChunkPool } from "./output.js";
 import { type ErrorCode, errorName } from "./protocol.js";
+import { withStableLayout } from "./stable-layout.js";
 import { encodeTimeout } from "./timeout.js";
 import type { TimerWheel } from "./timer-wheel.js";
+
+const newGrpcClientCall = withStableLayout(GrpcClientCall);
 
 export interface ClientConnectionConfig {
   readonly scheme: "http" | "https";
@@ -69,7 +72,7 @@ export class ClientConnection implements ConnectionRole, CallOpener {
   open(path: string, options: ClientCallOptions, receiver: ClientReceiver): ClientCall {
     const { connection } = this;
     const { timers } = this.#config;
-    const call = new GrpcClientCall({ connection, timers, gunzip: this.#config.gunzip }, options, receiver);
+    const call = newGrpcClientCall({ connection, timers, gunzip: this.#config.gunzip }, options, receiver);
     const { timeoutMs } = options;
     if (!this.usable) {
       call.fail({ code: StatusCode.unavailable, message: connection.overWhy || "the connection is draining" }, true);

@@ -19,9 +19,13 @@ import { ErrorCode } from "./protocol.js";
 import { refusalBlock } from "./response-head.js";
 import type { OutputLoad } from "./send-scheduler.js";
 import { GrpcServerCall, type ServerCallConfig } from "./server-call.js";
+import { withStableLayout } from "./stable-layout.js";
 import type { Http2Stream } from "./stream.js";
 import type { TimerWheel } from "./timer-wheel.js";
 import type { UploadBudget } from "./upload-budget.js";
+
+const newHttp2Connection = withStableLayout(Http2Connection);
+const newGrpcServerCall = withStableLayout(GrpcServerCall);
 
 export interface ServerConnectionConfig {
   readonly services: GrpcServices;
@@ -66,7 +70,7 @@ export class ServerConnection implements ConnectionRole {
     this.#config = config;
     this.#owner = owner;
     const { limits, pool, load, timers, gunzip, peer, seed, onError, refusal, partialMessages } = config;
-    this.connection = new Http2Connection(this, { role: "server", limits, pool, load, timers, seed });
+    this.connection = newHttp2Connection(this, { role: "server", limits, pool, load, timers, seed });
     this.#callConfig = { connection: this.connection, timers, gunzip, peer, onError, refusal, partialMessages };
   }
 
@@ -90,7 +94,7 @@ export class ServerConnection implements ConnectionRole {
       case "call": {
         if (this.#isDismissed) return this.connection.reset(stream, ErrorCode.refusedStream);
         this.#hasHadCall = true;
-        const call = new GrpcServerCall(this.#callConfig, stream, judged);
+        const call = newGrpcServerCall(this.#callConfig, stream, judged);
         stream.sink = call;
         call.start(endStream);
         return;

@@ -7,8 +7,11 @@ import { type HeaderBlock, HpackDecoder } from "./hpack-decoder.js";
 import type { ConnectionLimits, LimitName } from "./limits.js";
 import { ErrorCode, Flag, readUint32, streamIdMax } from "./protocol.js";
 import type { ReceiveWindows } from "./receive-windows.js";
+import { withStableLayout } from "./stable-layout.js";
 import { Http2Stream, idleSink } from "./stream.js";
 import type { StreamTable } from "./stream-table.js";
+
+const newHttp2Stream = withStableLayout(Http2Stream);
 
 /** What is wrong with a frame of the wrong length for its type. */
 export const wrongLength = "wrong frame length";
@@ -197,7 +200,7 @@ export class StreamFrames {
       this.#owner.reportLimit("header-size");
       return this.#owner.refuseStream(streamId, ErrorCode.frameSizeError);
     }
-    const stream = new Http2Stream(streamId, idleSink, this.#limits.streamWindowBytes);
+    const stream = newHttp2Stream(streamId, idleSink, this.#limits.streamWindowBytes);
     stream.remoteEnded = endStream;
     this.#table.add(stream);
     this.#owner.onStream(stream, block, endStream);
