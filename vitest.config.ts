@@ -16,6 +16,9 @@ const long = [
   "packages/raft/src/testing/model.slow.test.ts",
   "packages/sim/src/{assertions,identity,neighbours,runner}.slow.test.ts",
   "packages/store/src/watch/watch-hub.slow.test.ts",
+  // These add seeds and cases to what `npm test` has for the simulator, for failover and for backups.
+  "packages/sim/src/{determinism,lost-leader,new-member,regressions}.slow.test.ts",
+  "tests/e2e/backup-rules.test.ts",
 ];
 /** Contracts that our member meets, and Go etcd in the foreign tests: they hold what we think of etcd to it. */
 const contracts = [
