@@ -207,7 +207,9 @@ describe("histories", () => {
     const other = await startEtcd({ memory: true });
     onTestFinished(() => other.close());
     await other.client.client.kv.put("a", "1");
-    await expect(backUp({}, other.client.client)).rejects.toThrow(/has backups of cluster \w+, not of cluster \w+/);
+    await expect(backUp({}, other.client.client)).rejects.toThrow(
+      /has backups of cluster \w+, not of cluster \w+; if the cluster has lost its data, restore it/,
+    );
     expect(namesIn(directory)).toEqual(before);
     expect(await backUp({ newHistory: "allow" }, other.client.client)).toMatchObject({ isNewHistory: true });
     await put("a", "2");

@@ -375,7 +375,9 @@ export class BackupRun {
   }
 }
 
-const newHistoryAdvice = 'use another directory, or run "etcdctl backup --new-history" once to keep both in this one';
+const newHistoryAdvice =
+  "if the cluster has lost its data, restore it (docs/operations/restore.md); " +
+  'otherwise use another directory, or run "etcdctl backup --new-history" once to keep both in this one';
 
 /** A time in the future was noted by a wrong clock, and must not put off the next full backup for ever. */
 export function isOld({ takenAt }: BackupFile, intervalMs: number): boolean {

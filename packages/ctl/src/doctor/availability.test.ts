@@ -50,3 +50,7 @@ test("a backup history that is still waiting after the survey is critical", () =
   leader.view.backup = { kind: "continuous", lagSeconds: 40, obstacle: { kind: "waiting", history: "35b8f4e8" } };
   expect(resultsFor([leader])).toMatch(/"critical"[^}]*35b8f4e8[^}]*Wait\./);
 });
+
+test("when no member responds, doctor names the restore of a lost cluster", () => {
+  expect(resultsFor([], [{ endpoint: "a", error: "connection refused" }])).toMatch(/lost its data.*--restore-from/);
+});

@@ -107,7 +107,10 @@ function noMember(survey: Survey, context: RemedyContext): CheckResult {
     "Check that the members are running, and check --endpoints and the certificates. A member that has had no quorum " +
     "since its start accepts connections but does not respond: give its peer URL as --endpoints, with a peer certificate if it needs one.";
   const salvage = salvageSteps(survey, context, "Only if every member logs that its database is damaged: ");
-  return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, { text, commands: [] }, ...salvage);
+  const restore =
+    "Only if every member has lost its data: start them all with --restore-from and the location of your backups (docs/operations/restore.md).";
+  const steps = [{ text, commands: [] }, { text: restore, commands: [] }, ...salvage];
+  return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, ...steps);
 }
 
 function forceNewCluster(name: string, { state, probes }: Survey, { commandLineOf }: RemedyContext): string {
