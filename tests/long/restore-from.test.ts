@@ -64,6 +64,14 @@ test("a member is founded again and again from its latest backup, and keeps data
   expect(ids.size).toBe(3);
 });
 
+test("an empty --wal-dir gets the restored member's log", async () => {
+  const { root, store, subject } = await lostMember();
+  mkdirSync(`${root}/log`);
+  await subject.start({ "restore-from": store, "wal-dir": `${root}/log/` });
+  expect((await subject.client.kv.get("", { prefix: true })).kvs).toHaveLength(3);
+  expect(readdirSync(`${root}/log`).filter((name) => name.endsWith(".wal"))).toHaveLength(1);
+});
+
 test("a store that is empty, refuses or is damaged stops the start and leaves no member", async () => {
   const { root, store, subject } = await lostMember();
   const s3 = await MockS3.start();

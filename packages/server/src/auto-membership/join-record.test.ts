@@ -3,9 +3,10 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { DiskError } from "../env.js";
+import { MemoryDisk } from "../storage/memory/memory-disk.js";
 import { isStranger } from "./cluster-name.js";
 import { ForceHistory } from "./force-history.js";
-import { readRecord } from "./join-record.js";
+import { readRecord, writeRecord } from "./join-record.js";
 import { parseStatus } from "./messages.js";
 
 const { records, statuses } = JSON.parse(readFileSync(new URL("testdata/1.0.0.json", import.meta.url), "utf8"));
@@ -42,4 +43,11 @@ test.each([
   const history = new ForceHistory(diskWith(text), "data");
   await history.load();
   expect(history.ids).toEqual(ids);
+});
+
+test("a record keeps text that is not ASCII", async () => {
+  const disk = new MemoryDisk({ forgets: () => false });
+  const record = { ...JSON.parse(records.superseded), reason: "é 成员 🙂" };
+  await writeRecord(disk, "data", record);
+  expect(await readRecord(disk, "data")).toMatchObject(record);
 });

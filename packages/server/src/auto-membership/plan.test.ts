@@ -97,3 +97,10 @@ test("in every cluster of up to four voters, no step lacks a quorum or lowers th
   expect(faults).toEqual([]);
   expect(kinds.size).toBe(6);
 });
+
+test.each([
+  ["lagging", "wait"],
+  ["unmanaged", "add-learner"],
+])("with room for two learners, an applicant beside a learner that is %s: %s", (state, kind) => {
+  expect(planStep(situation(`stable stable stable learner:${state}`, 5, { ...spare, learnersMax: 2 })).kind).toBe(kind);
+});

@@ -2,9 +2,12 @@ import { mkdirSync, mkdtempSync, rmSync, statSync, truncateSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { expect, onTestFinished, test } from "vitest";
 import { tableNames } from "../database.js";
+import { FakeClock } from "../peers/testing/fake-clock.js";
+import { FakeLogger } from "../peers/testing/fake-network.js";
 import { createNodeEnv } from "../platform/env.js";
 import { probeLmdb } from "../platform/lmdb-probe.js";
 import { BatchWriter } from "../storage/backend/batch.js";
+import { MemoryDisk } from "../storage/memory/memory-disk.js";
 import { CrashCounter } from "./crash-counter.js";
 
 test("a database is probed after three abrupt ends, and refused as long as it fails the probe", async () => {
@@ -34,4 +37,24 @@ test("a database is probed after three abrupt ends, and refused as long as it fa
   await start("crash");
   await start("crash");
   for (let i = 0; i < 2; i++) await expect(start("stop")).rejects.toThrow(/data.mdb is damaged: it is truncated/);
+});
+
+test("a start is no longer counted after ten minutes of serving", async () => {
+  const env = { clock: new FakeClock(), disk: new MemoryDisk({ forgets: () => false }), logger: new FakeLogger() };
+  const counter = new CrashCounter(env, expect.unreachable);
+  await counter.starting("member");
+  counter.serving();
+  await env.clock.advance(599_000);
+  expect(await env.disk.list("member")).toEqual(["STARTS"]);
+  await env.clock.advance(1000);
+  expect(await env.disk.list("member")).toEqual([]);
+});
+
+test("a count that cannot be read or removed fails neither the start nor the stop", async () => {
+  const fail = () => Promise.reject("EIO");
+  const logger = new FakeLogger();
+  const counter = new CrashCounter({ disk: { readFile: fail, remove: fail }, logger }, expect.unreachable);
+  await counter.starting("member");
+  await counter.ended();
+  expect(logger.at("warn")).toEqual(Array(2).fill("failed to count the member's starts: EIO"));
 });

@@ -49,8 +49,7 @@ export async function markAsOurs(disk: Disk, dataDir: string): Promise<void> {
   }
   await disk.makeDirectory(`${snap}/db`);
   const file = await disk.open(`${dataDir}/${noteName}`, "write");
-  await file.write(0, [encodeUtf8(note)]);
-  await file.close();
+  await file.write(0, [encodeUtf8(note)]).finally(() => file.close());
 }
 
 /** Rejects with `BootstrapError` when there is nothing to convert, or the member runs. */

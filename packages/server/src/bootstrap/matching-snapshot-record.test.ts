@@ -26,9 +26,9 @@ async function makeLog(directory: string, next: number): Promise<void> {
   await wal.close();
 }
 
-async function open(directory: string, appliedIndex: number): Promise<readonly number[]> {
+async function open(directory: string, appliedIndex: number, knowsMember = () => true): Promise<readonly number[]> {
   const applied = { index: appliedIndex, term: 0 };
-  const facts = { description: "the database", applied, owner: undefined, knowsMember: () => true };
+  const facts = { description: "the database", applied, owner: undefined, knowsMember };
   const { mark, read, check } = await findMatchingRecord(env, directory, facts);
   const opened = await Wal.open(env, directory, mark, { read, check });
   await opened.wal.close();
@@ -88,4 +88,14 @@ test("the log of a restored member is not replayed onto an empty database", () =
     await expect(open(`${root}/wal`, 0)).rejects.toThrow(
       "the database has applied index 0, the log begins after index 1",
     );
+  }));
+
+test("a database without an owner record must know the member once it has applied the entry that adds it", () =>
+  withDirectory(async (root) => {
+    const wal = await Wal.create(env, `${root}/wal`, new Uint8Array([8, 1]));
+    const adding = (index, id) => ({ index, term: 1, type: 1, data: new Uint8Array([24, id]) });
+    await wal.save(state(3), [adding(1, 2), ...entries(2, 2), adding(3, 1)]);
+    await wal.close();
+    expect(await open(`${root}/wal`, 2, () => false)).toEqual([0, 1, 3]);
+    await expect(open(`${root}/wal`, 3, () => false)).rejects.toThrow("which the database does not know");
   }));

@@ -95,3 +95,18 @@ test("a member without peers keeps few entries in memory", async () => {
   await apply(100, 1e6);
   expect(log.lastIndex() - log.firstIndex()).toBeLessThan(5);
 });
+
+test("a snapshot record that cannot be written stops the member, and releases nothing", async () => {
+  const { calls, apply, wal } = setUp();
+  wal.saveSnapshot = () => Promise.reject(new Error("EIO"));
+  await apply(70, 1e6);
+  expect(calls).toEqual(["Error: EIO"]);
+});
+
+test("a failure to release the segments before a received snapshot stops the member", async () => {
+  const { keeper, calls, wal } = setUp();
+  wal.releaseTo = () => Promise.reject(new Error("EIO"));
+  keeper.installed(9);
+  await settle();
+  expect(calls).toEqual(["Error: EIO"]);
+});

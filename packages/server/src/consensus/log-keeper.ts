@@ -114,7 +114,6 @@ export class LogKeeper {
   #releasing: Promise<unknown> | undefined;
   /** While a snapshot is being sent to a follower, the entries after it must be kept. */
   #holds = 0;
-  #forced = false;
   #purgeTimer: Timer | undefined;
   #checkedAtMs = 0;
   #purging = false;
@@ -127,10 +126,6 @@ export class LogKeeper {
     this.#memoryBytesMax = options.memoryBytesMax;
     this.#markedIndex = markedIndex;
     this.#appliedIndex = markedIndex;
-  }
-
-  get markedIndex(): number {
-    return this.#markedIndex;
   }
 
   start(): void {
@@ -151,11 +146,6 @@ export class LogKeeper {
     } catch (error) {
       this.#fail(error);
     }
-  }
-
-  /** Writes a snapshot record at the next opportunity, however few entries have been applied. */
-  force(): void {
-    this.#forced = true;
   }
 
   /**
@@ -227,13 +217,12 @@ export class LogKeeper {
     const isNewSegment = this.#markedIndex < segmentIndex && segmentIndex <= index;
     const bytesMax = isNewSegment ? newSegmentSnapshotBytes : snapshotBytesMax;
     const isLarge = this.#bytesSinceMark > Math.min(bytesMax, walBytesMax / 8);
-    return index - this.#markedIndex > (this.#forced || isLarge ? 0 : snapshotCount);
+    return index - this.#markedIndex > (isLarge ? 0 : snapshotCount);
   }
 
   #beginMark(): void {
     const confState = this.#confState;
     assert(confState !== undefined, "an entry has been applied");
-    this.#forced = false;
     this.#bytesSinceMark = 0;
     this.#marking = this.#mark({ index: this.#appliedIndex, term: this.#appliedTerm, confState });
   }

@@ -21,11 +21,13 @@ function cluster(...differences) {
     const defragmenter = new AutoDefragmenter({
       ...{ clock, logger: { log: () => {} }, sizes: () => state, isHealthy: () => state.isHealthy },
       grant: async (_, ttl) => {
+        if (state.hasNoLeader) throw new Error("no leader");
         if (Date.now() < expiresAt) return false;
         expiresAt = Date.now() + ttl * 1000;
         return true;
       },
       renew: async () => {
+        if (state.hasNoLeader) throw new Error("no leader");
         expiresAt = Date.now() + minute;
       },
       revoke: async () => {
@@ -74,4 +76,13 @@ test("space that is written to again is not returned", async () => {
     members[0].state.inUse = inUse * mib;
     expect(await after(8)).toBe("");
   }
+});
+
+test("without a leader no defragmentation begins, and one that has begun goes on", async () => {
+  const { members, after } = cluster({ hasNoLeader: true });
+  expect(await after(12)).toBe("");
+  members[0].state.hasNoLeader = false;
+  expect(await after(1)).toBe("start 0");
+  members[0].state.hasNoLeader = true;
+  expect(await after(5)).toBe("start 0, end 0");
 });

@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
 import { MemberMetrics } from "../metrics/member-metrics.js";
+import { FakeClock } from "../peers/testing/fake-clock.js";
+import { FakeLogger } from "../peers/testing/fake-network.js";
 import { BackupShipper } from "./backup-shipper.js";
 
 test.each([-600_000, 600_000])("the lag ignores a step of the clock by %i ms", (stepMs) => {
@@ -22,4 +24,14 @@ test.each([-600_000, 600_000])("the lag ignores a step of the clock by %i ms", (
   [now, offsetMs] = [75_000, offsetMs + stepMs];
   tick();
   expect(metrics.backup.lagSeconds).toBe(70.5);
+});
+
+test("a member stops although its last shipment and the closing of the store fail", async () => {
+  const metrics = new MemberMetrics({ extensive: false });
+  const member = { clock: new FakeClock(), logger: new FakeLogger(), metrics, isLeader: true, onLeaderChange() {} };
+  const fail = () => Promise.reject(new Error("EIO"));
+  const shipper = new BackupShipper({ member, create: () => ({ start() {}, finish: fail }), close: fail });
+  shipper.start();
+  await shipper.stop();
+  expect([metrics.backup.failures, member.logger.at("error")]).toEqual([2, ["failed to take a backup: EIO"]]);
 });

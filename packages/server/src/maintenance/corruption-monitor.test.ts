@@ -417,3 +417,26 @@ describe.each([
     expect(alarmed).toEqual([]);
   });
 });
+
+test("the alarm for a dispute is proposed again until it is raised", async () => {
+  member.raiseCorrupt = (id, done) => done({ kind: alarmed.push(id) < 3 ? "failed" : "alarm" });
+  setCluster("89", 10);
+  await monitor.checkInitially();
+  monitor.start();
+  await runTimers(40);
+  expect(alarmed).toEqual([0n, 0n, 0n]);
+});
+
+test("checks that fail accuse nobody, and are repeated", async () => {
+  setCluster("78", 10);
+  compactions = [hash(10)];
+  member.raiseCorrupt = (id, done) => alarmed.push(id) && done({ kind: "failed" });
+  let isBroken = true;
+  const peerHashes = () => (isBroken ? Promise.reject(new Error("a bug")) : Promise.resolve(peers[10]));
+  new CorruptionMonitor({ member, peerHashes, allEveryMs: 0, compactionsEveryMs: 1000 }).start();
+  await runTimers(6);
+  expect([data.state, alarmed]).toEqual(["unconfirmed", []]);
+  isBroken = false;
+  await runTimers(40);
+  expect([data.state, alarmed[0]]).toEqual(["confirmed", 3n]);
+});

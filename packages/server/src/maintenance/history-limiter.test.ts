@@ -8,7 +8,7 @@ function store({ live = 0, history = [] as number[], isLeader = true } = {}) {
   let fire = () => {};
   new HistoryLimiter({
     clock: {
-      now: () => 0,
+      now: () => state.nowMs ?? 0,
       setTimer: (_, callback) => {
         fire = callback;
       },
@@ -19,6 +19,7 @@ function store({ live = 0, history = [] as number[], isLeader = true } = {}) {
     mayCompact: () => isLeader,
     alarm: () => state.alarm,
     compact: async (revision) => {
+      if (state.timesOut) throw new Error("timed out");
       state.history.splice(0, revision - state.compacted);
       state.compacted = revision;
       state.compactions++;
@@ -83,4 +84,16 @@ test("the alarm stays while live data fill the quota, and goes once they are del
   state.alarm = "own";
   await write(3, 0);
   expect(state.alarm).toBe("own");
+});
+
+test("a compaction that has failed is tried again after five seconds", async () => {
+  const { state, write } = store();
+  state.timesOut = true;
+  await write(90, 100);
+  Object.assign(state, { timesOut: false, nowMs: 4999 });
+  await write(1, 100);
+  expect(state.compactions).toBe(0);
+  state.nowMs = 5001;
+  await write(1, 100);
+  expect(state.compactions).toBe(1);
 });

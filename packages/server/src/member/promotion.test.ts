@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { MemberMetrics } from "../metrics/member-metrics.js";
-import { type PromotingMember, promoteHere } from "./promotion.js";
+import { type PromotingMember, promoteHere, promoteMember } from "./promotion.js";
 
 test.each([
   ["is dead", { isConnected: false, recentActive: false, isHeard: false }, "learnerNotReady"],
@@ -26,4 +26,20 @@ test.each([
     promoteHere(leader as unknown as PromotingMember, 2n, { strictReconfigCheck: false }, resolve);
   });
   expect(result).toBe(expected);
+});
+
+test.each([
+  ["before", []],
+  ["after", [{ refusal: "memberNotFound" }]],
+])("a promotion that is cancelled %s the leader has caught up gives %j", (when, expected) => {
+  const [waiting, results] = [[], []];
+  const leader = {
+    ...{ isLeader: true, metrics: new MemberMetrics({ extensive: false }), raftStatus: () => ({ progress: [] }) },
+    waitApplied: (_, done) => waiting.push(done),
+  };
+  const cancel = promoteMember(leader, { id: 2n }, {}, (result) => results.push(result));
+  if (when === "before") cancel();
+  waiting[0](true);
+  cancel();
+  expect(results).toEqual(expected);
 });

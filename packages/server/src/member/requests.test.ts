@@ -341,3 +341,32 @@ describe("read", () => {
     expect(requester.told).toEqual(["authOldRevision"]);
   });
 });
+
+const oneSlice = () => ({ step: () => "value", cancel: () => {} });
+
+test.each([
+  ["a confirmation", (done) => requests.confirm(requester, done)],
+  ["a check in slices", (done) => requests.checkInSlices(requester, oneSlice(), 0, done)],
+  ["a long read", (done) => requests.readLong(requester, { ...anyGet, type: "Range", start: oneSlice }, done)],
+  ["a get", (answer) => requests.read(requester, { ...anyGet, isSerializable: false, read: () => "value", answer })],
+])("an exception after %s fails only its call", (_, begin) => {
+  auth.revision = requester.caller.authRevision;
+  begin(() => {
+    throw new Error("a bug");
+  });
+  confirming[0]?.(undefined);
+  expect(requester.told).toEqual(["Error: a bug"]);
+});
+
+test("a refused write is reported only when the work that it has left is done", () => {
+  const waiting = [];
+  requests.write(
+    requester,
+    { field: InternalField.compaction, result: "compaction", bytes: new Uint8Array(1) },
+    expect.unreachable,
+  );
+  proposed[0].done({ kind: "refused", reason: "compacted", completion: { onDone: (done) => waiting.push(done) } });
+  expect(requester.told).toEqual([]);
+  waiting[0]();
+  expect(requester.told).toEqual(["compacted"]);
+});

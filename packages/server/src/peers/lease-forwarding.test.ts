@@ -129,3 +129,12 @@ test("the leader tells a lease's time and keys", async () => {
   await settle();
   expect(answers).toEqual([{ ttl: 41, grantedTtl: 60, keys: ["a\xff"] }]);
 });
+
+test("without a leader, a request for the time to live ends as a renewal does", async () => {
+  const { clock, leases } = setup([]);
+  const results = [];
+  leases.renew(5n, (result) => results.push(result));
+  leases.timeToLive(5n, false, (result) => results.push(result));
+  await clock.advance(8000);
+  expect(results).toEqual([{ refusal: expect.any(String) }, results[0]]);
+});

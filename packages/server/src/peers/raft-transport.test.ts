@@ -266,3 +266,16 @@ test("a peer that was removed is left alone; one with new URLs is dialled there"
   await clock.advance(1000);
   expect(network.streams.every(({ url }) => url.startsWith("http://three"))).toBe(true);
 });
+
+test.each([
+  [500, false],
+  [403, true],
+])("status %i from a member that is not in the table yet means a removal: %s", async (status, isRemoved) => {
+  const { transport, network, events } = setup();
+  transport.addRemote(2n, ["http://two:2380"]);
+  transport.send([{ ...heartbeat, from: 1n, to: 2n }]);
+  await settle();
+  network.posts[0].respond(status);
+  await settle();
+  expect(events).toEqual([isRemoved ? "removed" : "unreachable 2"]);
+});

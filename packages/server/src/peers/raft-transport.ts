@@ -135,12 +135,6 @@ export class RaftTransport {
     return this.#peers.get(id)?.status.metrics ?? createPeerMetrics();
   }
 
-  activeCount(): number {
-    let count = 0;
-    for (const peer of this.#peers.values()) if (peer.status.activeSince !== undefined) count++;
-    return count;
-  }
-
   peerIds(): readonly bigint[] {
     return [...this.#peers.keys()];
   }

@@ -77,7 +77,7 @@ function sourceImages(): ImageMaker {
 }
 
 /** Sends a snapshot from member 1 to member 2 over a network that delivers what `alter` makes of it. */
-async function transfer(alter: Alter, clock: Clock = env.clock, accepted = "") {
+async function transfer(alter: Alter, clock: Clock = env.clock, accepted = "", intercept = (_request) => undefined) {
   const membership = new Membership(source);
   const received = new ReceivedSnapshots(env, "member", imageBytesMax);
   const before = await env.disk.list("member");
@@ -99,6 +99,8 @@ async function transfer(alter: Alter, clock: Clock = env.clock, accepted = "") {
     },
   };
   const post: Network["post"] = async (request): Promise<PostResponse> => {
+    const intercepted = intercept(request);
+    if (intercepted !== undefined) return intercepted;
     if (request.method === "GET") return { status: 405, headers: { "accept-post": accepted }, body: text("") };
     const pieces: Uint8Array[] = [];
     for await (const piece of request.body as AsyncIterable<Uint8Array>) pieces.push(piece);
@@ -121,7 +123,7 @@ async function transfer(alter: Alter, clock: Clock = env.clock, accepted = "") {
     network: { post, openStream: unused, serve: unused },
     local: { memberId: 1n, clusterId, peerUrls: () => [] },
     silenceMsMax: 5000,
-    removed: unused,
+    removed: () => reports.push("removed"),
   });
   const reports: string[] = [];
   const status = new PeerStatus(env.clock, senderLog, 2n, createPeerMetrics());
@@ -340,4 +342,17 @@ test.each<[string, RegExp, Alter]>([
   const again = await transfer((sent) => sent);
   expect(again.reports).toEqual(["finish"]);
   await takes(again.received);
+});
+
+test("a snapshot passes a proxy that lets only the POST through", async () => {
+  const proxy = ({ method }) => (method === "GET" ? Promise.reject(new Error("reset")) : undefined);
+  expect(await transfer((sent) => sent, env.clock, "", proxy)).toMatchObject({
+    reports: ["finish"],
+    reachedRaft: [index],
+  });
+});
+
+test("a sender learns of its own removal from the response", async () => {
+  const { reports } = await transfer(unused, env.clock, "", () => ({ status: 403, headers: {}, body: text("") }));
+  expect(reports).toEqual(["removed", "unreachable 2", "failure"]);
 });

@@ -1,4 +1,5 @@
 import { execFileSync } from "node:child_process";
+import { once } from "node:events";
 import { closeSync, fstatSync, mkdtempSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -67,4 +68,20 @@ test("calls that were made before the release are finished, and their files stay
     expect(fstatSync(each).ino).toBe(fstatSync(fd).ino);
     closeSync(each);
   }
+});
+
+test("the calls that wait for the last thread fail when it dies", async () => {
+  const dying = new FileThreads();
+  const [[worker]] = await Promise.all([once(process, "worker"), dying.retain()]);
+  // Node reports the error of a thread that has already stopped, and then removes the listeners.
+  const [onError] = worker.listeners("error");
+  await worker.terminate();
+  const calls = Promise.allSettled([dying.run(byteAt(0)), dying.run(byteAt(1))]);
+  onError(new Error("out of memory"));
+  expect((await calls).map(({ reason }) => reason.message)).toEqual([
+    "out of memory",
+    "the threads for file calls have failed",
+  ]);
+  expect(dying.isRunning).toBe(false);
+  dying.release();
 });

@@ -1,9 +1,10 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { retireOtherDatabases } from "../bootstrap/other-databases.js";
 import { VersionComparison } from "../member/version-comparison.js";
 import { reasonToAbstain, standingHeaders, standingIn } from "../peers/data-standing.js";
+import { FakeClock } from "../peers/testing/fake-clock.js";
 import { createNodeEnv } from "../platform/env.js";
 import { currentDatabase, switchDatabase } from "../storage/backend/directory.js";
 import { type DataAction, permits, type Standing } from "./data-state.js";
@@ -186,4 +187,27 @@ test("a record that cannot be written is written later, and one that cannot be r
   writeFileSync(`${member}/lmdb-1/STATE`, '{"state":"confirmed"');
   await restart();
   expect(data.state).toBe("unconfirmed");
+});
+
+test("a record that the disk can neither read nor replace counts as unconfirmed, and is written later", async () => {
+  const clock = new FakeClock();
+  mkdirSync(`${member}/lmdb-1/STATE`);
+  data = new DataStateKeeper({ ...env, clock }, member, await loadLive());
+  expect(data.state).toBe("unconfirmed");
+  data.damaged(outvoted);
+  await data.settled();
+  rmSync(`${member}/lmdb-1/STATE`, { recursive: true });
+  await clock.advance(5000);
+  await restart();
+  expect(data.finding).toEqual(outvoted);
+});
+
+test("an obsolete database that cannot be removed does not keep the data from being confirmed", async () => {
+  await install(unconfirmed);
+  const remove = env.disk.remove.bind(env.disk);
+  const spy = vi.spyOn(env.disk, "remove");
+  spy.mockImplementation((path) => (path.endsWith(".kept") ? Promise.reject(new Error("EIO")) : remove(path)));
+  data.confirm({ isIndependent: true });
+  await restart().finally(() => spy.mockRestore());
+  expect([data.state, kept()]).toEqual(["confirmed", ["lmdb-1.kept"]]);
 });

@@ -533,3 +533,14 @@ test.each([1, 2] as const)(
   },
   600_000,
 );
+
+test("a flipped bit in the root of the trees loses nothing", async () => {
+  const dataDir = await directory([put("a", "1"), put("b", "2")]);
+  rmSync(`${dataDir}/member/wal`, { recursive: true });
+  const file = env.openRawFile(`${dataDir}/member/lmdb-1`);
+  const root = file.get("root", rootKey);
+  file.close();
+  const { lines } = await salvaged([dataDir]);
+  flipAt(dataDir, root, 9, 0x10);
+  expect(await salvaged([dataDir])).toMatchObject({ values: { a: "1", b: "2" }, lines });
+});

@@ -121,3 +121,14 @@ test("it continues a saved journal only where that ends", () => {
   later.journal.continueFrom(saved);
   expect([later.journal.start.index, later.read(0)]).toEqual([2, []]);
 });
+
+test("beyond 100,000 timestamps the older half is thinned, and the first one stays", () => {
+  const { journal, store, seal } = setUp();
+  for (let second = 0; second <= 100_000; second++) {
+    store.revision++;
+    seal();
+    journal.noteTime(second * 1000);
+  }
+  const seconds = journal.timestamps.map(({ timeMs }) => timeMs / 1000);
+  expect([seconds.length, ...seconds.slice(0, 2), ...seconds.slice(-2)]).toEqual([75_001, 0, 2, 99_999, 100_000]);
+});

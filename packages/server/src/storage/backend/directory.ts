@@ -184,9 +184,12 @@ export async function replaceFile(disk: Disk, directory: string, name: string, c
   const building = `${directory}/${name}.tmp`;
   await disk.remove(building);
   const file = await disk.open(building, "write");
-  await file.write(0, [bytesFromLatin1(content)]);
-  await file.syncData();
-  await file.close();
+  try {
+    await file.write(0, [bytesFromLatin1(content)]);
+    await file.syncData();
+  } finally {
+    await file.close();
+  }
   await disk.rename(building, `${directory}/${name}`);
   await disk.syncDirectory(directory);
 }

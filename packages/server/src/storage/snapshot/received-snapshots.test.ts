@@ -5,19 +5,23 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { confStateOf, RestoringIndex, stringifyMember } from "@etcd-ts/store";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import type { Env } from "../../env.js";
 import { MemberMetrics } from "../../metrics/member-metrics.js";
 import { createNodeEnv } from "../../platform/env.js";
 import { createNetwork } from "../../platform/peer-http.js";
 import { BufferedBackend } from "../backend/buffered-backend.js";
 import { currentDatabase, removeStrays, switchDatabase } from "../backend/directory.js";
-import { commit, keyOf, rowsOf } from "../blocks/testing/block-fixture.js";
+import { LiveDatabase } from "../backend/live-database.js";
+import { commit, keyOf, rowsOf, table } from "../blocks/testing/block-fixture.js";
+import { unconfirmedRecord, writeDataRecord } from "../data-record.js";
 import { Wal } from "../wal/wal.js";
 import type { DatabaseImage } from "./database-image.js";
 import { finishSwitch } from "./finish-switch.js";
 import { ImageMaker } from "./image-maker.js";
 import { type ReceivedMessage, ReceivedSnapshots } from "./received-snapshots.js";
+import { restoreSnapshot } from "./restore-snapshot.js";
+import { saveImage } from "./save-image.js";
 import { recordOf } from "./testing/record.js";
 
 const env: Env = { ...createNodeEnv(), logger: { log: () => {} }, network: createNetwork() };
@@ -343,4 +347,72 @@ test("images are made four at a time, and given up when the database goes", asyn
     images.abort();
   }
   expect((await ended).map(({ status }) => status)).toEqual(Array(6).fill("rejected"));
+});
+
+/** Makes writes to the matching files fail. Returns those of them that are open. */
+function fillDiskFor(paths: RegExp): Set<unknown> {
+  const openFiles = new Set();
+  const open = env.disk.open.bind(env.disk);
+  const fail = () => Promise.reject(new Error("ENOSPC"));
+  const spy = vi.spyOn(env.disk, "open").mockImplementation(async (path, mode) => {
+    const file = await open(path, mode);
+    if (!paths.test(path)) return file;
+    openFiles.add(file);
+    return { write: fail, writeAndSync: fail, close: () => file.close().then(() => openFiles.delete(file)) };
+  });
+  onTestFinished(() => spy.mockRestore());
+  return openFiles;
+}
+
+const save = (path) => maker(source).withImage("client", (image) => saveImage(env, image, path, { hasChecksum: true }));
+
+test.each([/STATE/, /RECEIVED/])("a received database is removed when the disk has no room for %s", async (paths) => {
+  mkdirSync(`${root}/member`);
+  const received = new ReceivedSnapshots(env, `${root}/member`);
+  const openFiles = fillDiskFor(paths);
+  const recordState = (directory) => writeDataRecord(env.disk, directory, unconfirmedRecord);
+  const receiving = received.receive(once(await imageOf(source)), { ...message(10, expect.unreachable), recordState });
+  await expect(receiving).rejects.toThrow("ENOSPC");
+  expect(readdirSync(`${root}/member`).filter((name) => !name.endsWith(".tmp"))).toEqual([]);
+  expect(openFiles.size).toBe(0);
+});
+
+test("an image that does not fit leaves the earlier file of its name, and nothing else", async () => {
+  const size = await save(`${root}/saved.db`);
+  fillDiskFor(/saved/);
+  await expect(save(`${root}/saved.db`)).rejects.toThrow("ENOSPC");
+  expect([readdirSync(root), readFileSync(`${root}/saved.db`).length]).toEqual([["saved.db", "source"], size]);
+});
+
+test.each([/\.wal$/, /CURRENT/])("a restore without room for %s leaves nothing that stops the next", async (paths) => {
+  await save(`${root}/saved.db`);
+  const openFiles = fillDiskFor(paths);
+  const url = "http://127.0.0.1:2380";
+  const restoring = restoreSnapshot(env, {
+    ...{ file: `${root}/saved.db`, dataDir: `${root}/data`, walDir: `${root}/log`, bumpRevision: 0 },
+    ...{ name: "a", initialCluster: `a=${url}`, initialClusterToken: "", advertisedPeerUrls: [url] },
+  });
+  await expect(restoring).rejects.toThrow("ENOSPC");
+  expect([readdirSync(`${root}/data`), await env.disk.exists(`${root}/log`), openFiles.size]).toEqual([[], false, 0]);
+});
+
+test("withRowStream makes a stream that a member takes", async () => {
+  mkdirSync(`${root}/member`);
+  const received = new ReceivedSnapshots(env, `${root}/member`);
+  await maker(source).withRowStream(env.compression, (image) => received.receive(image.pieces(), message(10, wanted)));
+  const backend = await openBackend(`${root}/member/lmdb-1`);
+  expect(contentOf(backend)).toEqual(contentOf(source));
+  await backend.close();
+});
+
+test("a pinned database keeps the digest of its moment", async () => {
+  const database = new LiveDatabase(await env.openDatabase(mkdtempSync(`${root}/pinned`)));
+  const digestOf = (rows) => rows.digest(table, new Uint8Array(0), undefined);
+  await commit(database, [["a", "1"]]);
+  const [before, pinned] = [digestOf(database), database.pin()];
+  await commit(database, [["a", "2"]]);
+  expect(digestOf(pinned)).toEqual(before);
+  expect(digestOf(database)).not.toEqual(before);
+  pinned.release();
+  await database.close();
 });

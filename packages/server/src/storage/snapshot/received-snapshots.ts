@@ -123,11 +123,13 @@ export class ReceivedSnapshots {
       if (this.isWaiting) throw new SnapshotRefusedError("another snapshot is being installed");
       const received = { directory: await this.#save(reception, body, index, rows), index, rows };
       const startedAt = this.#env.clock.now();
-      await recordState?.(received.directory).catch(async (error: unknown) => {
-        await this.#env.disk.remove(received.directory);
+      try {
+        await recordState?.(received.directory);
+        await keepReceived(this.#env.disk, this.#member, received);
+      } catch (error) {
+        await this.#forget(received);
         throw error;
-      });
-      await keepReceived(this.#env.disk, this.#member, received);
+      }
       this.onKept(this.#env.clock.now() - startedAt);
       this.#received = received;
       if (!offer()) await this.#forget(received);

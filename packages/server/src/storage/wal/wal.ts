@@ -158,9 +158,11 @@ export class Wal {
 
   /** Removes a log that is not open and on which no message to a peer or a client has relied. */
   static async remove(disk: Disk, directory: string): Promise<void> {
+    // `create` needs an empty directory. The segments go last, so that the next start repeats an interrupted removal.
+    for (const name of await disk.list(directory)) {
+      if (isPreallocatedName(name) || name.endsWith(".wal.broken")) await disk.remove(joinPath(directory, name));
+    }
     for (const { name } of await listSegments(disk, directory)) await disk.remove(joinPath(directory, name));
-    for (const name of (await disk.list(directory)).filter(isPreallocatedName))
-      await disk.remove(joinPath(directory, name));
     await disk.syncDirectory(directory);
   }
 
@@ -171,7 +173,8 @@ export class Wal {
   static async create(env: WalEnv, directory: string, metadata: Uint8Array, options: WalOptions = {}): Promise<Wal> {
     const { disk, digest } = env;
     if (await Wal.exists(disk, directory)) throw new WalError("exists", "there is a log already", directory);
-    const building = `${directory}.tmp`;
+    const target = directory.replace(/\/+$/, "");
+    const building = `${target}.tmp`;
     await disk.remove(building);
     await disk.makeDirectory(building);
     const framer = new Framer(digest, 0);
@@ -182,11 +185,10 @@ export class Wal {
     const name: SegmentName = { name: segmentName(0, 0), sequence: 0, index: 0 };
     const offset = framer.size;
     const first = await disk.open(joinPath(building, name.name), "write");
-    await first.writeAndSync(0, framer.take());
-    await first.close();
+    await first.writeAndSync(0, framer.take()).finally(() => first.close());
     await disk.syncDirectory(building);
-    await disk.rename(building, directory);
-    await disk.syncDirectory(parentOf(directory));
+    await disk.rename(building, target);
+    await disk.syncDirectory(parentOf(target));
 
     const lock = await lockSegment(disk, directory, name);
     const file = await disk.open(joinPath(directory, name.name), "write");
@@ -591,9 +593,12 @@ async function keepBroken(env: WalEnv, path: string, offset: number): Promise<vo
   const bytes = await env.disk.readFile(path);
   if (bytes === undefined) return;
   const copy = await env.disk.open(`${path}.broken`, "write");
-  await copy.truncate(0);
-  await copy.writeAndSync(0, [bytes]);
-  await copy.close();
+  try {
+    await copy.truncate(0);
+    await copy.writeAndSync(0, [bytes]);
+  } finally {
+    await copy.close();
+  }
   await env.disk.syncDirectory(parentOf(path));
 }
 

@@ -1,0 +1,108 @@
+/** Operations and flags of a whole member that drawn runs do not use. */
+
+import { cluster, kv, lease, maintenance } from "@etcd-ts/api";
+import { DowngradeRequest_DowngradeAction as Action, AlarmType } from "@etcd-ts/api/etcdserverpb";
+import { describe, expect, test, vi } from "vitest";
+import { scriptedCluster } from "./testing/scripted-cluster.js";
+import { bytesOf } from "./text.js";
+
+const key = bytesOf("k");
+
+test("a downgrade lowers the cluster version until it is cancelled", async () => {
+  const { scenario, follower } = await scriptedCluster();
+  const downgrade = (action) => scenario.call(follower, maintenance.downgrade, { action, version: "3.6" });
+  const versions = () => scenario.cluster.nodes.map(({ member }) => member.storageVersion);
+  expect(await downgrade(Action.ENABLE)).toMatchObject({ kind: "ok" });
+  await scenario.run(9000);
+  expect(versions()).toEqual(["3.6.0", "3.6.0", "3.6.0"]);
+  expect(await downgrade(Action.CANCEL)).toMatchObject({ kind: "ok" });
+  await scenario.run(9000);
+  expect(versions()).toEqual(["3.7.0", "3.7.0", "3.7.0"]);
+});
+
+test("automatic compaction keeps the history for its retention, and no longer", async () => {
+  const { scenario, leader } = await scriptedCluster({ members: 1 }, { "auto-compaction-retention": "10s" });
+  for (let i = 0; i < 3; i++) await scenario.put(leader);
+  const read = (revision) => scenario.call(leader, kv.range, { key, revision });
+  await scenario.run(8000);
+  expect(await read(2)).toMatchObject({ kind: "ok" });
+  await scenario.run(20_000);
+  expect(await read(3)).toMatchObject({ message: expect.stringContaining("has been compacted") });
+  expect(await read(4)).toMatchObject({ kind: "ok" });
+});
+
+test("with lease checkpoints a restart neither extends a lease nor undoes its renewal", async () => {
+  const { scenario, leader } = await scriptedCluster(
+    { members: 1, heartbeatMs: 500, electionMs: 2500 },
+    { "feature-gates": "LeaseCheckpoint=true,LeaseCheckpointPersist=true" },
+  );
+  const ttlAfterRestart = async () => {
+    scenario.cluster.crash(leader, { losesPower: true, downMs: 0 });
+    await scenario.leader();
+    return (await scenario.call(leader, lease.leaseTimeToLive, { id: 7n })).response.ttl;
+  };
+  await scenario.call(leader, lease.leaseGrant, { id: 7n, ttl: 1000 });
+  await scenario.run(310_000);
+  expect(await ttlAfterRestart()).toBeCloseTo(700, -1);
+  const renewed = vi.fn();
+  leader.member.leases.renew(7n, renewed);
+  await scenario.run(100);
+  expect(renewed.mock.calls).toEqual([[{ ttl: 1000 }]]);
+  expect(await ttlAfterRestart()).toBeCloseTo(1000, -1);
+});
+
+test("a leader that has removed itself stops, although no peer can tell it to", async () => {
+  const { scenario, leader } = await scriptedCluster();
+  const { fabric, nodes } = scenario.cluster;
+  await scenario.run(1000);
+  leader.member.onMembershipChanged = () => {
+    for (const { machine } of nodes) fabric.cut(machine.host, leader.machine.host);
+  };
+  expect(await scenario.call(leader, cluster.memberRemove, { id: leader.memberId })).toMatchObject({ kind: "ok" });
+  await scenario.until("it stops", 1500, () => leader.running === undefined);
+  expect(await scenario.put(await scenario.leader())).toMatchObject({ kind: "ok" });
+});
+
+test("a member that stops ends the waits for an index", async () => {
+  const { scenario, leader } = await scriptedCluster({ members: 1 });
+  const done = vi.fn();
+  leader.member.waitForIndex(1000, 60_000, done);
+  void leader.member.stop();
+  await scenario.run(500);
+  expect(done.mock.calls).toEqual([[false]]);
+});
+
+describe("the deprecated methods of a member", () => {
+  test("describe it, and raise its alarm", async () => {
+    const { scenario, leader } = await scriptedCluster({ members: 1 });
+    const { member, memberId } = leader;
+    const done = vi.fn();
+    member.setAnswerFlush(expect.unreachable);
+    expect(member.headerParts).toEqual(member.headers.parts);
+    expect([1, 2 ** 40].map((bytes) => member.quota.allows(member.backend, bytes))).toEqual([true, false]);
+    expect(member.authorizeRange(undefined, key, key)).toBeUndefined();
+    member.raiseNoSpace(done);
+    await scenario.until("the alarm", 1000, () => done.mock.calls.length === 1);
+    const { response } = await scenario.call(leader, maintenance.alarm, {});
+    expect(response.alarms).toMatchObject([{ memberId, alarm: AlarmType.NOSPACE }]);
+  });
+
+  test("run a read in slices until it ends or is cancelled", async () => {
+    const { scenario, leader } = await scriptedCluster({ members: 1 });
+    const [done, cancel] = [vi.fn(), vi.fn()];
+    const read = (result) => ({ step: vi.fn().mockReturnValueOnce(undefined).mockReturnValue(result), cancel });
+    leader.member.runSliced(read("finished"), done);
+    leader.member.runSliced(read("cancelled"), done)();
+    await scenario.run(10);
+    expect(done.mock.calls).toEqual([["finished"]]);
+    expect(cancel).toHaveBeenCalledOnce();
+  });
+
+  test("forward a promotion by id", async () => {
+    const { scenario, follower } = await scriptedCluster();
+    const done = vi.fn();
+    follower.member.forwardPromotion(follower.memberId, done);
+    await scenario.run(500);
+    expect(done.mock.calls).toEqual([["memberNotLearner"]]);
+  });
+});
