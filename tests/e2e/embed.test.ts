@@ -85,6 +85,14 @@ test("reset deletes everything, also where only root may", async () => {
   expect([ranges.count, users, roles, leases]).toEqual([0, [], [], []]);
 });
 
+test("two resets at once both succeed, although only one can revoke a lease", async () => {
+  const etcd = await start({ memory: true });
+  const { lease } = etcd.client.client;
+  await lease.grant(60);
+  await Promise.all([etcd.reset(), etcd.reset()]);
+  expect((await lease.list()).leases).toEqual([]);
+});
+
 describe("a suite with etcd", () => {
   const etcd = etcdForTests(hooks);
 

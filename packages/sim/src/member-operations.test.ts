@@ -106,3 +106,13 @@ describe("the deprecated methods of a member", () => {
     expect(done.mock.calls).toEqual([["memberNotLearner"]]);
   });
 });
+
+test("a member that stops during a defragmentation keeps only its old database", async () => {
+  const { scenario, leader } = await scriptedCluster({ members: 1 });
+  const paths = () => [...leader.machine.databases.keys()];
+  const before = paths();
+  const ended = Promise.all([leader.member.defragment(), leader.member.stop()]);
+  await scenario.run(2000);
+  expect((await ended)[0]).toMatchObject({ message: expect.stringContaining("stopped") });
+  expect(paths()).toEqual(before);
+});

@@ -21,15 +21,13 @@ function failOnce(operation: "open" | "rename", paths: RegExp) {
 }
 
 async function start(overrides = {}) {
-  const repairs = { areBlocked: false };
+  /** What requests between members get in place of the real response, by path. */
+  const responses = new Map();
   const { connect } = SimNetworkFabric.prototype;
   vi.spyOn(SimNetworkFabric.prototype, "connect").mockImplementation(function (...args) {
     const network = connect.apply(this, args);
-    const isBlocked = ({ url }) => repairs.areBlocked && url.includes("repair");
-    return {
-      ...network,
-      post: (request) => (isBlocked(request) ? Promise.reject(new Error("reset")) : network.post(request)),
-    };
+    const post = (request) => responses.get(new URL(request.url).pathname)?.() ?? network.post(request);
+    return { ...network, post };
   });
   // The fault "damage" only turns the cache of blocks off, since no nemesis runs.
   const options = { faults: ["damage"], snapshotCount: 10, snapshotCatchupEntries: 5, backendBatchIntervalMs: 1000 };
@@ -42,7 +40,7 @@ async function start(overrides = {}) {
   await scenario.run(2000);
   const startsBefore = follower.restarts;
   return {
-    ...{ scenario, leader, follower, repairs, write },
+    ...{ scenario, leader, follower, responses, write },
     /** Overwrites every block of the follower's database. */
     damage() {
       follower.wasDamaged = true;
@@ -78,7 +76,7 @@ async function start(overrides = {}) {
 describe("a follower whose commit meets damage", () => {
   async function halted() {
     const run = await start({ snapshotCount: 1 });
-    run.repairs.areBlocked = true;
+    run.responses.set("/members/repair/request", () => Promise.reject(new Error("reset")));
     run.damage();
     await run.write(15);
     await run.scenario.run(1500);
@@ -89,8 +87,8 @@ describe("a follower whose commit meets damage", () => {
   }
 
   test("appends without applying, until it is repaired", async () => {
-    const { repairs, stopsUntilRecovered } = await halted();
-    repairs.areBlocked = false;
+    const { responses, stopsUntilRecovered } = await halted();
+    responses.clear();
     expect(await stopsUntilRecovered()).toBe(0);
   });
 
@@ -128,4 +126,12 @@ test("a follower that fails to switch to a snapshot stops, and has it after the 
   await fallBehind();
   failOnce("rename", /member\/CURRENT$/);
   expect(await stopsUntilRecovered()).toBe(1);
+});
+
+test("a leader stops when the response to its snapshot says that it was removed", async () => {
+  const { scenario, leader, responses, fallBehind } = await start();
+  responses.set("/raft/snapshot", async () => ({ status: 403, headers: {}, body: new Uint8Array(0) }));
+  await fallBehind();
+  await scenario.until("it stops", 10_000, () => leader.running === undefined);
+  expect(leader.removed).toBe(true);
 });

@@ -6,6 +6,7 @@ import type { ReadDone } from "../consensus/read-index.js";
 import type { Clock } from "../env.js";
 import type { Refusal } from "../refusal.js";
 import { Scheduler, type WorkQueue } from "../scheduler/scheduler.js";
+import type { WriteQueue } from "../scheduler/write-queue.js";
 import type { Caller, RequestContext } from "./request-context.js";
 import { type RequestPorts, Requests } from "./requests.js";
 import { noAuth } from "./testing/no-auth.js";
@@ -49,6 +50,7 @@ let proposed: {
 let confirming: ReadDone[];
 let auth: { -readonly [Key in keyof AuthPort]: AuthPort[Key] };
 let requests: Requests;
+let writes: WriteQueue;
 let reads: WorkQueue;
 let nowMs: number;
 let blockReads: number;
@@ -80,6 +82,7 @@ beforeEach(() => {
     linearizableRead: (done) => void confirming.push(done),
     raiseNoSpace: (done) => done(),
   };
+  writes = ports.writes;
   requests = new Requests(ports);
 });
 
@@ -369,4 +372,12 @@ test("a refused write is reported only when the work that it has left is done", 
   expect(requester.told).toEqual([]);
   waiting[0]();
   expect(requester.told).toEqual(["compacted"]);
+});
+
+test("a write that still waits for its share is refused when the member stops", () => {
+  const put = { field: InternalField.put, result: "put", bytes: new Uint8Array(1 << 20) };
+  for (let count = 0; count === proposed.length && count < 1000; count++)
+    requests.write(requester, put, expect.unreachable);
+  writes.stop();
+  expect(requester.told).toEqual(["stopped"]);
 });

@@ -184,7 +184,7 @@ export class PeerNetwork implements PeerTransport {
   }
 
   promote(promotion: Promotion, done: (result: Promoted) => void): void {
-    forwardPromotion(this.#lookup, promotion).then(done, () => done({ refusal: "timeout" }));
+    void forwardPromotion(this.#lookup, promotion).then(done);
   }
 
   activeSince(id: bigint): number | undefined {

@@ -99,8 +99,6 @@ async function transfer(alter: Alter, clock: Clock = env.clock, accepted = "", i
     },
   };
   const post: Network["post"] = async (request): Promise<PostResponse> => {
-    const intercepted = intercept(request);
-    if (intercepted !== undefined) return intercepted;
     if (request.method === "GET") return { status: 405, headers: { "accept-post": accepted }, body: text("") };
     const pieces: Uint8Array[] = [];
     for await (const piece of request.body as AsyncIterable<Uint8Array>) pieces.push(piece);
@@ -120,7 +118,7 @@ async function transfer(alter: Alter, clock: Clock = env.clock, accepted = "", i
     clock,
     logger: senderLog,
     compression: env.compression,
-    network: { post, openStream: unused, serve: unused },
+    network: { post: (request) => intercept(request) ?? post(request), openStream: unused, serve: unused },
     local: { memberId: 1n, clusterId, peerUrls: () => [] },
     silenceMsMax: 5000,
     removed: () => reports.push("removed"),
@@ -353,6 +351,6 @@ test("a snapshot passes a proxy that lets only the POST through", async () => {
 });
 
 test("a sender learns of its own removal from the response", async () => {
-  const { reports } = await transfer(unused, env.clock, "", () => ({ status: 403, headers: {}, body: text("") }));
+  const { reports } = await transfer(unused, env.clock, "", async () => ({ status: 403, headers: {}, body: text("") }));
   expect(reports).toEqual(["removed", "unreachable 2", "failure"]);
 });

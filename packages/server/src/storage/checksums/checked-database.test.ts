@@ -255,3 +255,12 @@ test("the stored form of the digests stays as released", async () => {
     `"01000000000000000a0000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000002b5cdb9a3458f16d100000000000000000000000000000000000000000000000988c08d114b53939100000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000011952ff88c95b6f180000000000000000000000000000000000000000000000000000000000000000ba0cd5c1"`,
   );
 });
+
+test("a row that its reader cannot decode is reported as damage", async () => {
+  const live = new LiveDatabase((await filled()).database);
+  const reported = [];
+  live.onDamage = (error) => reported.push(error);
+  const error = live.damaged("a row cannot be decoded");
+  expect(reported).toEqual([error]);
+  expect(error.message).toContain("/data/data.mdb");
+});
