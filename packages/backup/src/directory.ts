@@ -6,6 +6,8 @@ import { type FileDescription, type FileOrigin, fileNameOf, type NamedFile, pars
 import { mkdir, open, readdir, rename, rm, stat } from "./files.js";
 
 const unfinished = ".part";
+/** The names that `withPart` gives, in any release. Other programs use the same extension. */
+const unfinishedName = /^\d+-([0-9a-f]{12}|\d{13})\.part$/;
 /** Nobody writes a file for longer. */
 const strayMs = 24 * 3_600_000;
 
@@ -41,7 +43,7 @@ export async function prepareDirectory(directory: string): Promise<void> {
     if (error.code !== "EEXIST") throw error;
   });
   for (const name of await readdir(directory)) {
-    if (!name.endsWith(unfinished)) continue;
+    if (!unfinishedName.test(name)) continue;
     const path = join(directory, name);
     const status = await unlessMissing(stat(path));
     if (status !== undefined && Date.now() - status.mtimeMs > strayMs) await rm(path, { force: true });
