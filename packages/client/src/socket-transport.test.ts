@@ -63,3 +63,20 @@ it("calls a server behind a unix socket by the last part of the path", async () 
   const endpoints = ["unix:localhost:2379", "unix:///run/etcd.sock", "unixs://directory/a b"];
   expect(await connectTo(endpoints, 0)).toEqual(["localhost:2379", "etcd.sock", "a%20b"]);
 });
+
+it("connects to nothing once it is closed, not even to a new endpoint", () => {
+  const transport = new SocketTransport({ endpoints: ["a:1"], clock: nodeClock });
+  expect(transport.mayStillAnswer).toBe(true);
+  transport.close();
+  begun.length = 0;
+  transport.setEndpoints(["a:1", "b:1"]);
+  const connections = ["a:1", "b:1", "c:1"].map((endpoint) => transport.connectTo(endpoint));
+  expect(begun).toEqual([]);
+  for (const connection of connections) {
+    const onEnd = vi.fn();
+    const call = connection.open("/a/b", {}, { onEnd });
+    expect(call.send(0, () => {})).toBe(false);
+    call.cancel();
+    expect(onEnd.mock.calls).toEqual([[{ code: 14, message: "the client is closed", unprocessed: true }]]);
+  }
+});

@@ -212,7 +212,7 @@ export class SocketTransport implements Transport {
   }
 
   #serverOf(text: string): Server {
-    return new Server(parseEndpoint(text), this.#options, {
+    const server = new Server(parseEndpoint(text), this.#options, {
       tls: this.#tls,
       onReady: () => {
         this.#wasReady = true;
@@ -224,6 +224,8 @@ export class SocketTransport implements Transport {
       },
       onDown: () => this.#onDown(),
     });
+    if (this.#closed) server.close();
+    return server;
   }
 
   #reportStatus(): void {
