@@ -109,8 +109,9 @@ function programFields(): Readonly<Record<string, unknown>> {
 function logStrays({ logger, process: port }: Pick<Env, "logger" | "process">): void {
   process.removeAllListeners("warning");
   process.on("warning", ({ name, message }) => logger.log("warn", "a warning of Node.js", { name, error: message }));
-  process.on("uncaughtException", (error) => {
-    logger.log("fatal", "an exception was not caught", { error: error.message, stack: error.stack });
+  process.on("uncaughtException", (error: unknown) => {
+    const fields = error instanceof Error ? { error: error.message, stack: error.stack } : { error: String(error) };
+    logger.log("fatal", "an exception was not caught", fields);
     port.exit(1);
   });
 }
