@@ -18,6 +18,7 @@ import {
   writePieces,
 } from "@etcd-ts/store";
 import type { LongRead } from "../member/requests.js";
+import { shownMessage, shownText } from "../observability/telemetry/shown-request.js";
 import type { Context } from "./context.js";
 import type { KvMember } from "./kv-member.js";
 import { decodeRequest, type Handler } from "./method.js";
@@ -81,7 +82,7 @@ class RangeStream {
     const chunk = { ...this.#request, limit };
     const read: LongRead<RangeResult> = {
       type: "RangeStream",
-      describe: () => "",
+      describe: () => shownText(shownMessage(kv.range.request.typeName, chunk)),
       // The stream was confirmed before its first chunk.
       isSerializable: true,
       keptBytes: chunk.key.length + chunk.rangeEnd.length,
