@@ -247,7 +247,11 @@ test("keys belong to their user", async () => {
     await direct.auth.userGrantRole(name, "root");
   }
   await direct.auth.enable();
-  await expect(put(direct)).rejects.toMatchObject({ reason: "userEmpty" });
+  for (const { client } of cluster.members) {
+    // A repeat is served locally, like a serializable read. This read ends when the member has turned authentication on.
+    await expect(client.kv.get("mine")).rejects.toMatchObject({ reason: "userEmpty" });
+    await expect(put(client)).rejects.toMatchObject({ reason: "userEmpty" });
+  }
   const [root, other] = ["root", "other"].map((name) =>
     clientOf(cluster.endpoints[0]!, { credentials: { username: name, password: name } }),
   );
