@@ -1,7 +1,16 @@
 /** Lists the code of `server`, `backup` and `client` that the checks never execute. docs/internals/testing.md has the limits. */
 
 import { execFileSync, spawnSync } from "node:child_process";
-import { createReadStream, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  createReadStream,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -54,6 +63,9 @@ async function measure(command: string): Promise<void> {
     execFileSync("npm", ["ci"], { cwd: clone, stdio: ["ignore", 2, 2] });
     // The build runs a member, which is no test.
     writeFileSync(logPath, "");
+    // Some tests run the programs as another user.
+    chmodSync(directory, 0o755);
+    chmodSync(logPath, 0o666);
     const { status } = spawnSync("bash", ["-c", command], { cwd: clone, stdio: ["ignore", 2, 2] });
     console.log(`${command}: exit code ${status}`);
     await report(probes, logPath);
