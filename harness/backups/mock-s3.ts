@@ -6,9 +6,9 @@ import { buffer } from "node:stream/consumers";
 
 /**
  * `cut` breaks a download in the middle; `lost` performs the request and drops the response; `html` is a web page.
- * `whole` ignores the range of a download, and `shifted` sends a later one.
+ * `whole` ignores the range of a download, `shifted` sends a later one, and `stall` falls silent in its middle.
  */
-export type S3Fault = "busy" | "denied" | "reset" | "hang" | "cut" | "lost" | "html" | "whole" | "shifted";
+export type S3Fault = "busy" | "denied" | "reset" | "hang" | "cut" | "stall" | "lost" | "html" | "whole" | "shifted";
 
 /** With these the SDK looks nowhere else for credentials, and never asks an instance metadata service. */
 export const s3Environment: Readonly<Record<string, string>> = {
@@ -75,6 +75,7 @@ export class MockS3 {
     if (start > 0) response.setHeader("content-range", `bytes ${start}-${whole.length - 1}/${whole.length}`);
     response.writeHead(start > 0 ? 206 : 200, { etag: '"1"', "content-length": rest.length });
     if (fault === "cut") response.write(rest.subarray(0, rest.length >> 1), () => response.socket?.end());
+    else if (fault === "stall") response.write(rest.subarray(0, rest.length >> 1));
     else response.end(rest);
   }
 

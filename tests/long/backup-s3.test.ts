@@ -191,3 +191,19 @@ test.each(["s3", "file"])("the tools restore a prefix and a time from an encrypt
   expect(await subject.restore(url, time, key)).toContain("The new cluster starts at revision 1000000002");
   expect((await subject.client.kv.get("app/a")).kvs).toMatchObject([{ modRevision: 2 }]);
 });
+
+test("a download that stalls continues over another connection, or ends with its signal", async () => {
+  const { s3, store } = await openS3({ timeoutMs: 1000 });
+  const content = randomBytes(1000);
+  await store.put("file", [content]);
+  s3.fault = vi.fn().mockReturnValueOnce("stall");
+  expect(await buffer(store.get("file"))).toEqual(content);
+  s3.fault = () => "stall";
+  const stop = new AbortController();
+  const pieces = store.get("file", stop.signal);
+  await pieces.next();
+  const rest = buffer(pieces);
+  await delay(10);
+  stop.abort(new Error("stopped"));
+  await expect(rest).rejects.toThrow("stopped");
+});

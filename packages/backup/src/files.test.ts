@@ -57,3 +57,11 @@ test("a process that was killed fails its calls, and is replaced", async () => {
   await expect(opening).rejects.toThrow("has ended");
   expect([first, process.pid]).not.toContain(await callerPid());
 });
+
+test("an open file reports its size, and takes no call once it is closed", async () => {
+  const file = await open(join(directory, "file"), "wx");
+  await file.appendFile(new Uint8Array(5));
+  expect(await file.stat()).toMatchObject({ size: 5 });
+  await file.close();
+  await expect(file.stat()).rejects.toThrow("is closed");
+});

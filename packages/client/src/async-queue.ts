@@ -6,7 +6,7 @@ export interface AsyncQueueHooks {
   /** The consumer has left its loop. */
   onReturn?(): void;
   /** The consumer begins to wait for the next item, or waits no longer. */
-  readonly onWaiting?: (isWaiting: boolean) => void;
+  readonly onWaiting?: ((isWaiting: boolean) => void) | undefined;
 }
 
 /** A consumer that waits for the next item. Exactly one of its methods is called, once. */

@@ -76,3 +76,19 @@ it("lets nothing through that it cannot read", () => {
   const send = () => through("pfx/", kv.range, new Uint8Array([0xff]), {});
   expect(send).toThrow(expect.toSatisfy(isDecodeError));
 });
+
+it("passes flow control and the end of the requests through", () => {
+  const seen: string[] = [];
+  const steps = ["pauseReceiving", "resumeReceiving", "halfClose"] as const;
+  const inner = Object.fromEntries(steps.map((step) => [step, () => seen.push(step)]));
+  const transport = singleConnection({
+    open(_path, _options, receiver) {
+      receiver.onDrain();
+      return { ...inner, unsentBytes: 7 };
+    },
+  });
+  const connection = new Namespace(bytes("pfx/")).within(transport).connectTo("");
+  const call = connection.open(watch.watch.path, {}, { onDrain: () => seen.push("drain") });
+  for (const step of steps) call[step]();
+  expect([call.unsentBytes, ...seen]).toEqual([7, "drain", ...steps]);
+});

@@ -82,7 +82,7 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     this.#queue = new AsyncQueue({
       onEmpty: () => this.#caughtUp(),
       onReturn: () => this.end(),
-      onWaiting: host.setBusy ?? (() => {}),
+      onWaiting: host.setBusy,
     });
     const { promise, resolve, reject } = withResolvers<ResponseHeader>();
     this.created = promise;

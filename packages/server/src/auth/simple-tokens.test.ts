@@ -91,3 +91,15 @@ describe("simple tokens", () => {
     expect(count).toBe(8);
   });
 });
+
+test("many logins remove the expired tokens, and no others", () => {
+  const { tokens, pass } = table();
+  tokens.assign("old.1", "u");
+  pass(6);
+  tokens.assign("recent.2", "u");
+  pass(6);
+  for (let i = 0; i < 1000; i++) tokens.assign(`new.${i}`, "v");
+  // A token that was still in the table would be valid again.
+  pass(-6);
+  expect(["old.1", "recent.2"].map((token) => tokens.find(token, 1)?.username)).toEqual([undefined, "u"]);
+});

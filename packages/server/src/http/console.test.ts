@@ -86,3 +86,12 @@ test("revision times are served for a list of up to 100 numbers", async () => {
   expect(await get("3,20")).toMatchObject({ status: 200, body: "[3,20]" });
   for (const list of ["", "3,", "-1", "1e3", Array(101).fill(1).join()]) expect((await get(list)).status).toBe(400);
 });
+
+test("a file that could not be read is read again for the next request", async () => {
+  const console = handler();
+  const readable = files;
+  files = { get: () => Promise.reject(new Error("EMFILE")) };
+  expect((await ask(console, "/console/")).status).toBe(500);
+  files = readable;
+  expect((await ask(console, "/console/")).body).toBe("<html>");
+});

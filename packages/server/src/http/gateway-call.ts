@@ -91,16 +91,16 @@ export class GatewayCall implements ServerCall, HeldResponse {
   readonly #uploader: Uploader;
   #waitsForRoom = false;
   #isBodyHeld = false;
-  #dropBody: () => void = () => undefined;
+  #dropBody: (() => void) | undefined;
   readonly #setTimer: GatewayCallOptions["setTimer"];
   #observer: CallObserver | undefined;
   /** The observer's handle for this call; undefined until the observer has been notified. */
   #known: number | undefined;
   #deadline: Timer | undefined;
   #receivingPaused = false;
-  #onResume: () => void = () => undefined;
+  #onResume: (() => void) | undefined;
   #onCancel: (status: Status) => void = () => undefined;
-  #onDrain: () => void = () => undefined;
+  #onDrain: (() => void) | undefined;
 
   constructor({ method, exchange, head, tools, backlog, budget, arrivedMs, observer, setTimer }: GatewayCallOptions) {
     this.path = method.path;
@@ -122,7 +122,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
     };
     this.#response = new JsonResponse(exchange, shape, tools, {
       onDrain: () => {
-        if (!this.ended) this.#onDrain();
+        if (!this.ended) this.#onDrain?.();
       },
       onProgress: (heldBytes, takenBytes) => {
         if (backlog === undefined) return;
@@ -133,7 +133,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
   }
 
   /** Watches the deadline and the client; `onResume` is called when delivery of messages may go on. */
-  start(onResume: () => void): void {
+  start(onResume?: () => void): void {
     this.#onResume = onResume;
     this.#exchange.onCancel(() => this.#cancel({ code: StatusCode.cancelled, message: "context canceled" }));
     if (this.timeoutMs === undefined) return;
@@ -232,7 +232,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
   }
 
   #refuseUnfinished(): void {
-    this.#dropBody();
+    this.#dropBody?.();
     this.#budget?.reportLimit?.("partial-messages", this.peer.address);
     this.refuse({ code: StatusCode.resourceExhausted, message: "grpc: too many unfinished messages" });
   }
@@ -262,7 +262,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
     if (!this.#receivingPaused) return;
     this.#receivingPaused = false;
     this.#controlBody();
-    this.#onResume();
+    this.#onResume?.();
   }
 
   onCancel(callback: (status: Status) => void): void {

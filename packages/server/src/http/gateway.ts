@@ -103,7 +103,7 @@ function startCall(
     call.handedOver();
     receiver.open(handler.open(call));
   } else {
-    call.start(() => undefined);
+    call.start();
     const handle = (request: Uint8Array): void => {
       call.handedOver();
       call.received(request);

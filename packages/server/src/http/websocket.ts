@@ -72,16 +72,16 @@ class WebSocketExchange implements HttpExchange {
   #receiver: HttpBodyReceiver | undefined;
   /** A part of a message has been sent. */
   #isMidMessage = false;
-  #onCancel: () => void = () => undefined;
-  #onDrain: () => void = () => undefined;
+  #onCancel: (() => void) | undefined;
+  #onDrain: (() => void) | undefined;
 
   readonly listener: WebSocketListener = {
     onMessage: (bytes) => this.#onMessage(bytes),
-    onDrain: () => this.ended || this.#onDrain(),
+    onDrain: () => this.ended || this.#onDrain?.(),
     onClose: () => {
       if (this.ended) return;
       this.ended = true;
-      this.#onCancel();
+      this.#onCancel?.();
     },
   };
 

@@ -182,3 +182,21 @@ test("the requests that wait for their token are limited in bytes", () => {
   waiting[0]?.();
   expect(refusalOf(2000)).toBeUndefined();
 });
+
+test("a stream whose handler has thrown gets nothing more", () => {
+  let count = 0;
+  const fail = (): void => {
+    throw new Error(`bug ${++count}`);
+  };
+  const { path } = watch.watch;
+  const handler = admitted(
+    path,
+    new Map([[path, { kind: "stream", open: () => ({ onMessage: fail, onHalfClose: fail }) }]]),
+  );
+  const call = new FakeCall();
+  const receiver = handler.open(call);
+  receiver.onMessage(noRequest);
+  receiver.onMessage(noRequest);
+  receiver.onHalfClose();
+  expect([count, call.status?.code]).toEqual([1, 13]);
+});

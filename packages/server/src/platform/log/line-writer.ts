@@ -17,7 +17,7 @@ export interface LineWriterOptions {
   /** Returns the line that marks a gap. */
   gapLine(droppedCount: number): string;
   /** Called for the first of consecutive failures. It must not write to the same output. */
-  onFailure?(error: string): void;
+  readonly onFailure?: ((error: string) => void) | undefined;
 }
 
 const batchLength = 64 * 1024;

@@ -58,7 +58,7 @@ function outputOf(name: LogOutput, rotation: LogRotation | undefined): Output {
   return name === "stdout" ? streamOutput(name) : openOutput(name, rotation);
 }
 
-function logWriter(output: Output, format: LineFormat, onFailure: (error: string) => void = () => {}): LineWriter {
+function logWriter(output: Output, format: LineFormat, onFailure?: (error: string) => void): LineWriter {
   const gapLine = (dropped: number): string => ownLine(format, "dropped log lines", { dropped });
   return new LineWriter(output, { waitingBytesMax, delayMs: 0, gapLine, onFailure });
 }
