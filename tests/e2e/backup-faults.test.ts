@@ -180,24 +180,26 @@ test("without a journal, a time between two backups is approximate", async () =>
   await backUp();
   expect(await findRestorePoint(directory, undefined, { time })).toMatchObject({
     revision: 2,
-    candidates: { first: 2, last: 4 },
+    candidateRevisions: { first: 2, last: 4 },
   });
 });
 
-test("without a journal, a continuous backup keeps its history beside a manual one", async () => {
+test("without a journal, a continuous backup stays restorable beside a manual one", async () => {
   hideJournal();
   await Repository.use(directory, {}, async (backups) => {
     const shipper = new ContinuousBackup(client, backups, schedule);
     try {
-      await shipper.ship();
-      await shipper.settled();
-      await backUp();
-      await client.kv.put("a", "2");
-      await shipper.ship();
+      for (let round = 0; round < 5; round++) {
+        if (round === 2) await backUp();
+        const { revision } = (await client.kv.put("a", "2")).header;
+        await shipper.ship();
+        await shipper.settled();
+        expect(await findRestorePoint(directory, undefined)).toMatchObject({ revision });
+      }
     } finally {
       await shipper.close();
     }
   });
   expect(await listBackups(directory)).toMatchObject([{ problems: [] }]);
-  expect(await findRestorePoint(directory, undefined)).toMatchObject({ revision: 3 });
+  expect(await chainsIn(directory)).toHaveLength(2);
 });

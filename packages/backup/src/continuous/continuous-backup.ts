@@ -153,6 +153,7 @@ export class ContinuousBackup {
 
   async #step(): Promise<void> {
     for (let isComplete = false; !isComplete; ) {
+      this.#takeWritersReason();
       if (this.#fullReason !== undefined || this.#foreignFile !== undefined) await this.#endShipment();
       const shipment = this.#shipment ?? (await this.#begin());
       const startedAt = Date.now();
@@ -162,7 +163,7 @@ export class ContinuousBackup {
       if (prepared === "begin again") continue;
       if (prepared !== undefined) {
         await this.#attachment?.writers.announce(this.#pacer).catch((error: unknown) => this.#noteForeignFile(error));
-        if (this.#foreignFile !== undefined) continue;
+        if (this.#foreignFile !== undefined || this.#takeWritersReason()) continue;
         const stored = await shipment.store(prepared, this.#pacer);
         this.#listener.stored?.(stored, undefined);
       }
@@ -383,6 +384,13 @@ export class ContinuousBackup {
     this.#reportedDoubt = this.#doubt ?? this.#presence?.doubt;
     if (this.#reportedDoubt === before || this.#closing.signal.aborted) return;
     this.#listener.doubted?.(this.#reportedDoubt, this.#doubt === undefined ? this.#presence?.obstacle : undefined);
+  }
+
+  /** Returns true if another writer's file has made a full backup necessary. */
+  #takeWritersReason(): boolean {
+    const reason = this.#attachment?.writers.takeFullReason();
+    this.#fullReason ??= reason;
+    return reason !== undefined;
   }
 
   /** Throws all other errors again. */

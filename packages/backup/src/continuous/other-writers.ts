@@ -11,6 +11,7 @@ import type { Position } from "@etcd-ts/api/backuppb";
 import type { BackupFile } from "../backup-file.js";
 import { positionOf } from "../candidates.js";
 import type { History } from "../catalogue.js";
+import { notHashed } from "../changes-file.js";
 import { BackupError } from "../error.js";
 import type { Pacer } from "../pacer.js";
 import { claimHistory, writerOf } from "../records.js";
@@ -29,6 +30,7 @@ export class OtherWriters {
   #checked: ReadonlySet<string>;
   #token: string | undefined;
   #hasMetOthers = false;
+  #fullReason: string | undefined;
 
   /** The member has proved that it continues the history with these files. */
   constructor(
@@ -48,6 +50,13 @@ export class OtherWriters {
     const hasMetOthers = this.#hasMetOthers;
     this.#hasMetOthers = false;
     return hasMetOthers;
+  }
+
+  /** Returns the reason if files that were found since the last call can be followed only by a full backup. */
+  takeFullReason(): string | undefined {
+    const reason = this.#fullReason;
+    this.#fullReason = undefined;
+    return reason;
   }
 
   /** Whether another writer has stored a later state than `shipped`, which `check` has not seen yet. */
@@ -89,6 +98,9 @@ export class OtherWriters {
       if (finding.kind === "contradicts") {
         throw new ForeignFileError(`another cluster with the same id has written ${last.path}: ${finding.reason}`);
       }
+      // A manual backup has the exact Raft index. Polled changes have a lower bound, so they would be sorted before it.
+      const isManual = last.kind === "changes" && (header?.hashCompactRevision ?? notHashed) !== notHashed;
+      if (journal === undefined && isManual) this.#fullReason = "a manual backup was taken";
     }
     this.#checked = new Set(files.map(({ path }) => path));
   }
