@@ -42,6 +42,13 @@ async function lossyPathTo(endpoint: string): Promise<LostResponses> {
   return path;
 }
 
+test("a send limit below the size of the request for a position still lets smaller writes through", async () => {
+  const { kv } = clientOf(cluster.endpoints[0]!, { sendMessageBytesMax: 50 });
+  await kv.put("tiny", "v");
+  await expect(kv.put("tiny", "v".repeat(60))).rejects.toMatchObject({ code: 8, outcome: "notDone" });
+  expect(await versionOf(direct, "tiny")).toBe(1);
+});
+
 test("each kind of write gets its first response again, at every member", async () => {
   await direct.kv.put("kinds/a", "before");
   const { id } = await direct.lease.grant(600);

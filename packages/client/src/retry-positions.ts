@@ -133,7 +133,7 @@ export class RetryPositions {
       // One prefix for a connection keeps its keys on one of the server's counters.
       path.grant = message && { ...message, keyPrefix: path.grant?.keyPrefix ?? message.keyPrefix };
     } catch (error) {
-      if (error instanceof GrpcError && (error.unprocessed || error.code === Code.deadlineExceeded)) {
+      if (error instanceof GrpcError && isOutage(error)) {
         throw new GrpcError({ code: Code.unavailable, message: error.message, unprocessed: true });
       }
       path.grant = undefined;
@@ -160,6 +160,12 @@ export class RetryPositions {
       throw new GrpcError({ code: Code.unavailable, message: error.message, unprocessed: true });
     }
   }
+}
+
+/** A request above a size limit is unprocessed too, but it would fail again, and a smaller write need not. */
+function isOutage(error: GrpcError): boolean {
+  if (error.code === Code.deadlineExceeded) return true;
+  return error.unprocessed && new EtcdError(error).reason !== "requestTooLarge";
 }
 
 function hasCode(error: unknown, code: number): error is GrpcError {

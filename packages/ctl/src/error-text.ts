@@ -7,7 +7,9 @@ import { isEtcdError } from "@etcd-ts/client";
 /** The text of whatever was thrown. */
 export function messageOf(error: unknown): string {
   if (!isEtcdError(error)) return textOf(error);
-  const { code, message, reason } = error;
+  const { code, message } = error;
+  // Go's client knows an error only by its text, whereas ours gives a reason to gRPC's own size limit too.
+  const { reason } = new EtcdError({ code, message });
   const isKnown = reason !== undefined && errorSpecs[reason].clientIdentifier !== undefined;
   // etcd's client shows the texts of its table, its own deadline, and everything else with gRPC's words around it.
   if (isKnown) return message;
