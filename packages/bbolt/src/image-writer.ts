@@ -155,6 +155,16 @@ function* layOutBucket(name: string, source: SizeSource, pageSize: number): Gene
 }
 
 /** The first pass, in slices. `names` in byte order. */
+export function layOutImage(
+  names: readonly string[],
+  source: RowSource,
+  pageSize?: number,
+): Generator<undefined, ImageLayout>;
+export function layOutImage(
+  names: readonly string[],
+  source: SizeSource,
+  pageSize?: number,
+): Generator<undefined, ImageLayout>;
 export function* layOutImage(
   names: readonly string[],
   source: SizeSource,

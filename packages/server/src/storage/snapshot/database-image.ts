@@ -74,7 +74,7 @@ export class DatabaseImage implements ImageFacts {
     try {
       pin.check();
       const rows = new PinnedRows(pinned);
-      const layOut = layOutImage(rows.names, (bucket, visitor) => rows.visitSizes(bucket, visitor));
+      const layOut = layOutImage(rows.names, rows.visitSizes.bind(rows));
       const layout = await rows.run(layOut, new Slices(clock, "transfers"), pin);
       pin.allow(graceMs + (layout.sizeBytes / bytesPerSecondMin) * 1000);
       return new DatabaseImage(clock, pin, rows, layout, filter);
