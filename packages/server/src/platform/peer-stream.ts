@@ -35,8 +35,8 @@ export interface PeerConnection {
 }
 
 const headBytesMax = 16 * 1024;
-/** What is read at once. */
-const readBytesMax = 64 * 1024;
+/** One read can take a whole append. An entry that spans two reads has to be copied once more. */
+const readBytesMax = 1 << 20;
 const keepAliveMs = 30_000;
 /** Hexadecimal digits of a piece's length: no length has more than 2^48. */
 const lengthDigitsMax = 12;
@@ -50,7 +50,7 @@ export function connectTo({ url, tls, socketPath }: StreamPlace): PeerConnection
   const port = Number(url.port) || (tls === undefined ? 80 : 443);
   const where = socketPath === undefined ? { host, port } : { path: socketPath };
   const onread = {
-    // Not cleared: what never holds anything then takes no memory.
+    // The buffer is not cleared, so the part that no read reaches takes no memory.
     buffer: new Uint8Array(Buffer.allocUnsafeSlow(readBytesMax).buffer),
     callback(length: number, buffer: Uint8Array): boolean {
       const bytes = buffer.slice(0, length);
