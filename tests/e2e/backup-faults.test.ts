@@ -203,3 +203,56 @@ test("without a journal, a continuous backup stays restorable beside a manual on
   expect(await listBackups(directory)).toMatchObject([{ problems: [] }]);
   expect(await chainsIn(directory)).toHaveLength(2);
 });
+
+test.each([
+  ["full", "before"],
+  ["full", "during"],
+  ["incremental", "during"],
+])("without a journal, changes stay restorable when a manual %s backup is stored %s a shipment", async (kind, when) => {
+  hideJournal();
+  await Repository.use(directory, {}, async (backups) => {
+    const shipper = new ContinuousBackup(client, backups, schedule);
+    const ship = async () => {
+      const { revision } = (await client.kv.put("a", "2")).header;
+      await shipper.ship();
+      await shipper.settled();
+      return revision;
+    };
+    try {
+      await ship();
+      await ship();
+      // A grant takes a Raft entry and no revision.
+      for (let count = 0; count < 3; count++) await client.lease.grant(600);
+      await backUp({ isFull: kind === "full", onStored: when === "during" ? ship : undefined });
+      for (let round = 0; round < 2; round++) {
+        const revision = await ship();
+        expect(revision).toBe(round + (when === "during" ? 6 : 5));
+        expect(await findRestorePoint(directory, undefined)).toMatchObject({ revision });
+      }
+    } finally {
+      await shipper.close();
+    }
+  });
+  expect(await listBackups(directory)).toMatchObject([{ problems: [] }]);
+});
+
+test("without a journal, two continuous backups do not keep following each other's full backups", async () => {
+  hideJournal();
+  await Repository.use(directory, {}, (first) =>
+    Repository.use(directory, {}, async (second) => {
+      const shippers = [first, second].map((backups) => new ContinuousBackup(client, backups, schedule));
+      try {
+        for (let round = 0; round < 10; round++) {
+          await client.kv.put("a", "2");
+          await shippers[round % 2].ship();
+          await shippers[round % 2].settled();
+        }
+        await shippers[0].ship();
+      } finally {
+        for (const shipper of shippers) await shipper.close();
+      }
+    }),
+  );
+  expect((await chainsIn(directory)).length).toBeLessThanOrEqual(3);
+  expect(await findRestorePoint(directory, undefined)).toMatchObject({ revision: 11 });
+});

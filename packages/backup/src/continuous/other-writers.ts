@@ -14,10 +14,12 @@ import type { History } from "../catalogue.js";
 import { notHashed } from "../changes-file.js";
 import { BackupError } from "../error.js";
 import type { Pacer } from "../pacer.js";
-import { claimHistory, writerOf } from "../records.js";
+import { claimHistory, isContinuousWriter, writerOf } from "../records.js";
 import type { Repository } from "../repository.js";
 import type { SourceMember } from "../source-member.js";
 import { replay, replayedCountMax } from "./takeover.js";
+
+const manualReason = "a manual backup was taken";
 
 /** The history has a file that the member's data contradicts. */
 export class ForeignFileError extends BackupError {}
@@ -30,6 +32,10 @@ export class OtherWriters {
   #checked: ReadonlySet<string>;
   #token: string | undefined;
   #hasMetOthers = false;
+  /** Whether the last file of another writer is a full backup, which polled changes cannot continue. */
+  #hasMetExactFull = false;
+  /** It outlasts an announcement that fails after it has replaced the token. */
+  #followsSingleBackup = false;
   #fullReason: string | undefined;
 
   /** The member has proved that it continues the history with these files. */
@@ -68,13 +74,18 @@ export class OtherWriters {
   /** Call this before each upload. Rejects with `ForeignFileError`. */
   async announce(pacer: Pacer): Promise<void> {
     const { store } = this.#repository;
-    if (this.#token !== undefined && this.#token === (await writerOf(store, this.#history, pacer.signal))) return;
+    const found = await writerOf(store, this.#history, pacer.signal);
+    if (this.#token !== undefined && this.#token === found) return;
+    this.#followsSingleBackup ||= !isContinuousWriter(found);
     this.#token = undefined;
-    const token = await claimHistory(store, this.#history, pacer.signal);
+    const token = await claimHistory(store, this.#history, "continuous", pacer.signal);
     await this.check(
       (await this.#repository.histories(pacer.signal)).find(({ id }) => id === this.#history),
       pacer,
     );
+    // Another continuous backup continues its own full backup, and would respond to ours with one more, without end.
+    if (this.#hasMetExactFull && this.#followsSingleBackup) this.#fullReason = manualReason;
+    this.#followsSingleBackup = false;
     this.#token = token;
   }
 
@@ -100,7 +111,8 @@ export class OtherWriters {
       }
       // A manual backup has the exact Raft index. Polled changes have a lower bound, so they would be sorted before it.
       const isManual = last.kind === "changes" && (header?.hashCompactRevision ?? notHashed) !== notHashed;
-      if (journal === undefined && isManual) this.#fullReason = "a manual backup was taken";
+      if (journal === undefined && isManual) this.#fullReason = manualReason;
+      this.#hasMetExactFull = journal === undefined && last.kind !== "changes";
     }
     this.#checked = new Set(files.map(({ path }) => path));
   }
