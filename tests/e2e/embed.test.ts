@@ -182,3 +182,14 @@ test("the same three lines work with node:test", async () => {
   });
   expect(stdout).toContain("# pass 6");
 });
+
+test("a start that fails right after opening the data releases them", async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), "etcd-embed-"));
+  closers.push(() => rmSync(dataDir, { recursive: true }));
+  const onOpened = () => {
+    throw new Error("a bug");
+  };
+  await expect(startEtcd({ dataDir }, { onOpened })).rejects.toThrow("a bug");
+  const { client } = (await start({ dataDir })).client;
+  expect((await client.kv.put("key", "value")).header.revision).toBe(2);
+});

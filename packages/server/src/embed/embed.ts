@@ -110,10 +110,13 @@ async function runMember({ world, config, access, rootPassword }: Surroundings, 
       removed: (reason) => end.removed({ rejoins: config.join !== undefined, reason }),
     });
     const { member, autoMembership } = assembled;
-    close = async () => {
+    close = once(async () => {
+      await member.stop();
       await autoMembership?.close();
       await access.ports.close();
-    };
+      await crashes.ended();
+      await assembled.lock.release();
+    });
     options.onOpened?.(assembled);
     const clients = new ClientPorts(env, config, member, access);
     const tasks = backgroundTasks(env, config, member);
