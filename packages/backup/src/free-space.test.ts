@@ -99,3 +99,12 @@ test.each([
     expect(readdirSync(directory)).toEqual([]);
   },
 );
+
+test("a file system that does not tell its free space is written to", async () => {
+  const statfs = vi.spyOn(disk, "freeMebibytes", "get").mockImplementation(() => {
+    throw new Error("ENOSYS");
+  });
+  writeFileSync(join(directory, "from"), large);
+  await copyIfRoom(join(directory, "from"), join(directory, "to")).finally(() => statfs.mockRestore());
+  expect(existsSync(join(directory, "to"))).toBe(true);
+});

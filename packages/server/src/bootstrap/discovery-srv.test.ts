@@ -99,3 +99,19 @@ test("a target keeps its final dot where it would name another host without it",
     initialCluster: "0=http://m2.example:2380,m1=http://m3.example.:2380",
   });
 });
+
+test("a peer keeps its usual name when DNS fails after the first lookup", async () => {
+  const working = dns({ "_etcd-server._tcp.example": [m1, m2] });
+  let lookups = 0;
+  const addresses = (host: string) =>
+    host.startsWith("m2") && lookups++ > 0 ? Promise.reject(new Error("timeout")) : working.addresses(host);
+  const env = {
+    dns: { ...working, addresses },
+    logger: { log: () => {} },
+    disk: { list: async () => [], exists: async () => false },
+  };
+  const flags = { name: "m1", "discovery-srv": "example", "initial-advertise-peer-urls": "http://m1.example:2380" };
+  const { initialCluster } = await withDiscoveredCluster(env, configFromFlags(flags).config);
+  expect(initialCluster).toContain("=http://m2.example:2380");
+  expect(lookups).toBeGreaterThan(1);
+});

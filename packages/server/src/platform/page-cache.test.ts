@@ -102,3 +102,10 @@ test("fetches that wait for the disk use plain reads, and those that long have n
   expect(stateAfter(2000)).toEqual({ isCold: false, isMissing: false });
   await cache.close();
 });
+
+test("a file that cannot be read stays cold", async () => {
+  const cache = new PageCache(join(tmpdir(), randomBytes(8).toString("hex")), () => 16 << 20);
+  cache.check();
+  await cache.close();
+  expect(cache.isCold).toBe(true);
+});

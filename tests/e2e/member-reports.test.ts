@@ -1,0 +1,28 @@
+/** A member reports what it drops or refuses. */
+
+import { existsSync } from "node:fs";
+import { startEtcd } from "@etcd-ts/server";
+import { createNodeEnv } from "@etcd-ts/server/internal";
+import { expect, onTestFinished, test, vi } from "vitest";
+
+async function start(flags = {}) {
+  const log = vi.fn();
+  const etcd = await startEtcd({ memory: true, ...flags }, { env: { ...createNodeEnv(), logger: { log } } });
+  onTestFinished(() => etcd.close());
+  return { etcd, log };
+}
+
+test.each(["/metrics", "/console/"])("a request for %s that finds its queue full is reported", async (path) => {
+  const { etcd, log } = await start({ "enable-console": true });
+  for (const queue of Object.values(etcd.member.share.scheduler.queues)) vi.spyOn(queue, "rejects").mockReturnValue(true);
+  const response = await fetch(`${etcd.clientUrls[0]}${path}`);
+  await response.text();
+  expect([429, 503]).toContain(response.status);
+  expect(log.mock.calls.flatMap(([, , fields = {}]) => Object.values(fields))).toContain("http-queue");
+});
+
+test.runIf(existsSync("/dev/full"))("audit lines that a full disk loses are counted", async () => {
+  const { etcd } = await start({ "audit-log": "/dev/full" });
+  await etcd.client.client.kv.put("key", "value");
+  await expect.poll(() => etcd.member.metrics.auditLinesDropped).toBeGreaterThan(0);
+});
