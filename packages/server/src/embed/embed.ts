@@ -111,11 +111,9 @@ async function runMember({ world, config, access, rootPassword }: Surroundings, 
     });
     const { member, autoMembership } = assembled;
     close = once(async () => {
-      await member.stop();
-      await autoMembership?.close();
+      await member.stop().finally(() => autoMembership?.close());
       await access.ports.close();
-      await crashes.ended();
-      await assembled.lock.release();
+      await crashes.ended().finally(() => assembled.lock.release());
     });
     options.onOpened?.(assembled);
     const clients = new ClientPorts(env, config, member, access);
