@@ -24,8 +24,7 @@ import {
   type ScrubPosition,
   storedTableNames,
 } from "../database.js";
-import { deletionFlag, operationHeaderBytes } from "../storage/backend/batch.js";
-import { blocksPerCommit } from "../storage/backend/batch.js";
+import { blocksPerCommit, deletionFlag, operationHeaderBytes } from "../storage/backend/batch.js";
 import { BufferPool } from "../storage/backend/buffer-pool.js";
 import type { Prefetcher } from "../storage/blocks/block-fetcher.js";
 import type { BlockCommitOptions, BlockMap } from "../storage/blocks/block-map.js";
