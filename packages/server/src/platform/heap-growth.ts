@@ -1,7 +1,7 @@
 /**
  * A V8 flag that the `etcd` program sets first. V8 counts buffers against the limit of its heap, but derives that limit
  * from the heap's own growth, which is slow in a member. It then marks the whole heap after every few megabytes of values.
- * docs/performance.md has the measurement.
+ * docs/internals/startup.md says how to compare.
  */
 
 import { setFlagsFromString } from "node:v8";
