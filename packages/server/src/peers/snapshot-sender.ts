@@ -51,11 +51,14 @@ const imageType = "application/octet-stream";
 const responseBytesMax = 64 * 1024;
 /** The log is kept for this long after a snapshot arrived. Source: etcd server.go releaseDelayAfterSnapshot. */
 const releaseDelayMs = 30_000;
+/** Raft tries again at every heartbeat, so the same failure is logged again only after this long. */
+const repeatLogMs = 60_000;
 
 export class SnapshotSender {
   readonly #ports: SnapshotSenderPorts;
   /** By follower: until when another snapshot means that the last one did not catch it up. */
   readonly #repeatsUntilMs = new Map<bigint, number>();
+  readonly #loggedFailures = new WeakMap<PeerStatus, { readonly error: string; readonly atMs: number }>();
 
   constructor(ports: SnapshotSenderPorts) {
     this.#ports = ports;
@@ -90,6 +93,7 @@ export class SnapshotSender {
         () => {
           status.activate();
           ended("success");
+          this.#loggedFailures.delete(status);
           logger.log("info", "sent database snapshot", { "remote-peer-id": to });
           // The follower may still be left behind while it gets what was written meanwhile.
           this.#repeatsUntilMs.set(message.to, clock.now() + 2 * (clock.now() - beganMs) + releaseDelayMs);
@@ -101,12 +105,20 @@ export class SnapshotSender {
           status.deactivate("post database snapshot", String(error));
           metrics.sentFailures++;
           ended("failure");
-          logger.log("warn", "failed to send database snapshot", { "remote-peer-id": to, error: String(error) });
+          this.#logFailure(message.to, status, String(error));
           member.reportUnreachable(message.to);
           member.reportSnapshot(message.to, "failure");
           release();
         },
       );
+  }
+
+  #logFailure(follower: bigint, status: PeerStatus, error: string): void {
+    const { clock, logger } = this.#ports;
+    const last = this.#loggedFailures.get(status);
+    if (last?.error === error && clock.now() - last.atMs < repeatLogMs) return;
+    this.#loggedFailures.set(status, { error, atMs: clock.now() });
+    logger.log("warn", "failed to send database snapshot", { "remote-peer-id": hexId(follower), error });
   }
 
   #warnIfRepeated(follower: bigint): void {

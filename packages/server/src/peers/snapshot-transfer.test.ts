@@ -354,3 +354,17 @@ test("a sender learns of its own removal from the response", async () => {
   const { reports } = await transfer(unused, env.clock, "", async () => ({ status: 403, headers: {}, body: text("") }));
   expect(reports).toEqual(["removed", "unreachable 2", "failure"]);
 });
+
+test("a failure that repeats is logged once a minute, and another one at once", async () => {
+  const clock = new FakeClock();
+  let fault = "corrupt";
+  const respond = () => (fault === "" ? Promise.resolve({ status: 204, headers: {} }) : Promise.reject(fault));
+  const { send, senderLog, counts } = await transfer(unused, clock, "", respond);
+  const logged = () => senderLog.at("warn").filter((line) => line.startsWith("failed to send"));
+  await clock.advance(59_999);
+  await send();
+  expect([logged().length, counts.sent.snapshotSent.failures]).toEqual([1, 2]);
+  await clock.advance(1);
+  for (fault of ["corrupt", "reset", "reset", "", "reset"]) await send();
+  expect(logged().map((line) => line.split(": ")[1])).toEqual(["corrupt", "corrupt", "reset", "reset"]);
+});
