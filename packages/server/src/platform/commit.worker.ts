@@ -6,7 +6,7 @@
 import { join } from "node:path";
 import { parentPort, workerData } from "node:worker_threads";
 import { type Database, open } from "lmdb";
-import { BatchWriter, blocksPerCommit } from "../storage/backend/batch.js";
+import { BatchWriter } from "../storage/backend/batch.js";
 import { BufferPool } from "../storage/backend/buffer-pool.js";
 import { BlockDamage } from "../storage/blocks/block.js";
 import type { BlockSource } from "../storage/blocks/block-source.js";
@@ -27,7 +27,7 @@ const lmdb = passGate(gate, () => {
   const openTables = (): Database<Uint8Array, Uint8Array>[] => tableNames.map((name) => root.openDB(name, binary));
   return { root, tables: root.transactionSync(openTables) };
 });
-const outputBuffers = new BufferPool<Uint8Array>(blocksPerCommit);
+const outputBuffers = new BufferPool<Uint8Array>(4);
 const preloader = new LmdbPreloader(join(directory, "data.mdb"), tableNames[blocksTable] as string);
 const source: BlockSource = {
   codec: nodeCodec,

@@ -24,7 +24,7 @@ import {
   type ScrubPosition,
   storedTableNames,
 } from "../database.js";
-import { blocksPerCommit, deletionFlag, operationHeaderBytes } from "../storage/backend/batch.js";
+import { deletionFlag, operationHeaderBytes } from "../storage/backend/batch.js";
 import { BufferPool } from "../storage/backend/buffer-pool.js";
 import type { Prefetcher } from "../storage/blocks/block-fetcher.js";
 import type { BlockCommitOptions, BlockMap } from "../storage/blocks/block-map.js";
@@ -52,6 +52,7 @@ const maxDbs = 16;
 const freeBytesMin = 4 << 20;
 /** Buffers that go to the worker and come back, and how many are kept. */
 const pooledBytes = 1 << 20;
+const pooledCountMax = 8;
 const copiedBytesPerIteration = 4 << 20;
 /** What the loop commits at most: more than a thousand puts a second, which take it 2 to 7 ms. */
 const loopBytesMax = 512 << 10;
@@ -234,7 +235,7 @@ class LmdbDatabase implements RawLmdb {
   /** In the loop, in a row; see `loopShareMax`. */
   #greedyCommits = 0;
   #committedAtMs = Number.NEGATIVE_INFINITY;
-  readonly #pool = new BufferPool<ArrayBuffer>(blocksPerCommit);
+  readonly #pool = new BufferPool<ArrayBuffer>(pooledCountMax);
 
   constructor(
     directory: string,

@@ -35,8 +35,7 @@ export interface PeerConnection {
 }
 
 const headBytesMax = 16 * 1024;
-/** One read can take a whole append. An entry that spans two reads has to be copied once more. */
-const readBytesMax = 1 << 20;
+const readBytesMax = 64 * 1024;
 const keepAliveMs = 30_000;
 /** Hexadecimal digits of a piece's length: no length has more than 2^48. */
 const lengthDigitsMax = 12;

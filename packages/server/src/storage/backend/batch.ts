@@ -27,8 +27,6 @@ export interface BatchPlace {
 export const batchStart: BatchPlace = { block: -1, offset: 0 };
 
 const blockSizeBytesMax = 1 << 20;
-/** A pool of this many blocks serves a full commit of 8 MiB, whose blocks are not filled to their ends. */
-export const blocksPerCommit = 12;
 /** Many generations are tiny, so that the first block costs little; each next one is larger. */
 const firstBlockSizeBytes = 1 << 10;
 const blockGrowth = 4;
