@@ -1,10 +1,17 @@
 /** What `@etcd-ts/client/compat/etcd3` does when a lease is refused or lost, or a connection breaks or is full. */
 
 import { once } from "node:events";
-import { Etcd3, EtcdLeaseInvalidError } from "@etcd-ts/client/compat/etcd3";
+import {
+  Etcd3,
+  EtcdLeaseInvalidError,
+  EtcdLockFailedError,
+  KVClient,
+  LeaseClient,
+  NotCampaigningError,
+} from "@etcd-ts/client/compat/etcd3";
 import { etcdForTests } from "@etcd-ts/server";
 import * as hooks from "vitest";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { CuttableProxy } from "../../harness/proxy.js";
 
 const etcd = etcdForTests(hooks);
@@ -70,4 +77,27 @@ test("a prefetch that is refused fails the transaction, and not the process", as
   await expect(client.stm({ prefetch: [""] }).transact((tx) => tx.get("").string())).rejects.toThrow(
     "key is not provided",
   );
+});
+
+function failRevocations() {
+  const revoke = vi.spyOn(LeaseClient.prototype, "leaseRevoke").mockRejectedValue(new Error("reset"));
+  onTestFinished(() => revoke.mockRestore());
+  return revoke;
+}
+
+test("a lock is reported as held although the new lease cannot be revoked", async () => {
+  await client.put("lock").value("");
+  const revoke = failRevocations();
+  await expect(client.lock("lock").acquire()).rejects.toThrow(EtcdLockFailedError);
+  expect(revoke).toHaveBeenCalledOnce();
+});
+
+test("a proclamation reports a lost campaign although its lease cannot be revoked", async () => {
+  const campaign = await client.election("lost").campaign("a").wait();
+  const revoke = failRevocations();
+  // The key is gone, and the campaign's watch has not reported that yet.
+  const txn = vi.spyOn(KVClient.prototype, "txn").mockResolvedValueOnce({ succeeded: false, responses: [] });
+  onTestFinished(() => txn.mockRestore());
+  await expect(campaign.proclaim("b")).rejects.toThrow(NotCampaigningError);
+  expect(revoke).toHaveBeenCalledOnce();
 });

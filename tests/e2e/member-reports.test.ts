@@ -27,3 +27,14 @@ test.runIf(existsSync("/dev/full"))("audit lines that a full disk loses are coun
   await etcd.client.client.kv.put("key", "value");
   await expect.poll(() => etcd.member.metrics.auditLinesDropped).toBeGreaterThan(0);
 });
+
+test("a member serves although its exporter of traces cannot be set up", async () => {
+  const { etcd, log } = await start({
+    "enable-distributed-tracing": true,
+    "distributed-tracing-address": "127.0.0.1:99999",
+  });
+  await expect
+    .poll(() => log.mock.calls.map(([, message]) => message))
+    .toContain("failed to set up the export of traces");
+  expect((await etcd.client.client.kv.put("key", "value")).header.revision).toBe(2);
+});

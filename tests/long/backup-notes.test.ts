@@ -5,7 +5,9 @@ import { tmpdir } from "node:os";
 import { findRestorePoint, Repository } from "@etcd-ts/backup";
 import { startEtcd } from "@etcd-ts/server";
 import { createNodeEnv, DiskError } from "@etcd-ts/server/internal";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { openContinuousBackup } from "../../packages/server/src/embed/continuous-backup.js";
+import { MemoryDisk } from "../../packages/server/src/storage/memory/memory-disk.js";
 
 test.each([
   ["backup-url", {}],
@@ -23,4 +25,34 @@ test.each([
   const { header } = await etcd.client.client.kv.put("key", "value");
   const latest = () => Repository.use(`${root}/store`, {}, (backups) => findRestorePoint(backups, undefined));
   await expect.poll(latest).toMatchObject({ revision: header.revision });
+});
+
+test("a forced member goes on when another one leads and its note cannot be removed", async () => {
+  const root = mkdtempSync(`${tmpdir()}/etcd-backup-notes-`);
+  const log = vi.fn();
+  const env = { ...createNodeEnv(), logger: { log } };
+  const etcd = await startEtcd({ memory: true }, { env });
+  const remove = vi.fn().mockRejectedValue("EIO");
+  const disk = Object.assign(new MemoryDisk({ forgets: () => false }), { remove });
+  await disk.makeDirectory("/data/member/forced-start");
+  const config = { backupUrl: root, dataDir: "/data", memory: true, advertiseClientUrls: [] };
+  const backup = await openContinuousBackup({ disk }, config, 60_000);
+  onTestFinished(async () => {
+    await backup.stop();
+    await etcd.close();
+    rmSync(root, { recursive: true });
+  });
+  const subscribe = vi.spyOn(etcd.member, "onLeaderChange");
+  vi.spyOn(etcd.member, "isLeader", "get").mockReturnValue(false);
+  await backup.start(etcd.member);
+  const leader = vi.spyOn(etcd.member, "leader", "get");
+  const removalsAfter = (id) => {
+    leader.mockReturnValue(id);
+    for (const [listener] of subscribe.mock.calls) listener();
+    return remove.mock.calls.length;
+  };
+  expect([0n, etcd.member.memberId, 2n, 3n].map(removalsAfter)).toEqual([0, 0, 1, 1]);
+  leader.mockRestore();
+  const warning = ["warn", "failed to note the backup history in the data directory", { error: "EIO" }];
+  await expect.poll(() => log.mock.calls).toContainEqual(warning);
 });

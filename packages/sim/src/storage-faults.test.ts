@@ -135,3 +135,14 @@ test("a leader stops when the response to its snapshot says that it was removed"
   await scenario.until("it stops", 10_000, () => leader.running === undefined);
   expect(leader.removed).toBe(true);
 });
+
+test("a repair goes on when a copy that has failed cannot be removed", async () => {
+  const { scenario, follower, damage, stopsUntilRecovered } = await start();
+  const { files } = follower.member.installer;
+  vi.spyOn(files, "receive").mockRejectedValueOnce(new Error("cannot write"));
+  vi.spyOn(files, "discard").mockRejectedValueOnce(new Error("cannot remove"));
+  damage();
+  scrub(follower);
+  expect(await stopsUntilRecovered()).toBe(0);
+  expect(scenario.logged).toContain("cannot remove");
+});

@@ -2,8 +2,9 @@ import type { AddressInfo } from "node:net";
 import { connect } from "node:net";
 import { kv, messageBytes, writeBase64 } from "@etcd-ts/api";
 import { GrpcServer, type MethodHandler, ResponseGate, responseBudget } from "@etcd-ts/grpc";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { Clock } from "../env.js";
+import { createNodeEnv } from "../platform/env.js";
 import { LogLines } from "../rpc/testing/fake-call.js";
 import { createGateway } from "./gateway.js";
 import { guarding } from "./guarded-exchange.js";
@@ -38,4 +39,20 @@ test("a client that does not read its JSON response is disconnected when others 
     socket.destroy();
     await server.close(0);
   }
+});
+
+test("a call tells how much its client has read, so that a slow reader is not taken for a stalled one", async () => {
+  const { clock } = createNodeEnv();
+  const responseGate = new ResponseGate(clock, responseBudget(0), (error) => expect.fail(String(error)));
+  const response = messageBytes(kv.range.response, { kvs: [{ value: new Uint8Array(6_000_000) }] });
+  const handle = vi.fn((call) => call.respondPieces([response]));
+  const services = new Map([[kv.range.path, { kind: "unary", handle }]]);
+  const gateway = createGateway({ services, requestBytesMax: 1000, clock, writeBase64, budget: { responseGate } });
+  const server = new GrpcServer({ services: new Map(), http: guarding(gateway, new LogLines()), responseGate });
+  onTestFinished(() => server.close(0));
+  const { port } = (await server.listen({ host: "127.0.0.1", port: 0 })) as AddressInfo;
+  const body = await (await fetch(`http://127.0.0.1:${port}/v3/kv/range`, { method: "POST", body: "{}" })).text();
+  const [[call]] = handle.mock.calls;
+  expect(call.connectionSentBytes).toBeGreaterThan(0);
+  expect(call.connectionSentBytes).toBeLessThanOrEqual(body.length);
 });

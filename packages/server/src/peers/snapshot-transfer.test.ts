@@ -368,3 +368,14 @@ test("a failure that repeats is logged once a minute, and another one at once", 
   for (fault of ["corrupt", "reset", "reset", "", "reset"]) await send();
   expect(logged().map((line) => line.split(": ")[1])).toEqual(["corrupt", "corrupt", "reset", "reset"]);
 });
+
+test("an exception in the receiver fails only the request", async () => {
+  const frame = encodeMessageFrame(createMessage({ type: MessageType.snap, from: 1n, to: 2n, term: 3 }));
+  const request = new FakeRequest("POST", "/raft/snapshot", {}, frame, {});
+  const member = { clusterId, memberId: 2n, digest: env.digest, membership: new Membership(source) };
+  const metricsOf = () => {
+    throw new Error("a bug");
+  };
+  receiveSnapshot(member, { clock: new FakeClock(), logger: new FakeLogger(), silenceMsMax: 5000, metricsOf }, request);
+  expect(await request.response).toMatchObject({ status: 500, body: "failed to process raft message (a bug)\n" });
+});

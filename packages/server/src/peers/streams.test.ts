@@ -1,7 +1,7 @@
 /** Both ends of a stream: when they are alive, when they give up, and what they hold back. */
 
 import { createMessage, type Message, MessageType } from "@etcd-ts/raft";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { createPeerMetrics } from "../metrics/member-metrics.js";
 import { PeerStatus } from "./peer-status.js";
 import { encodeMessageFrame, MessageStreamDecoder, MessageStreamEncoder } from "./stream-codec.js";
@@ -234,4 +234,16 @@ test("a newer stream replaces the old one; what waited is reported as not delive
   expect(indexes(second)).toEqual([3]);
   second.close();
   expect(writer.isAttached).toBe(false);
+});
+
+test("an exception while a stream is accepted is followed by another dial", async () => {
+  const { clock, network, status, accepted } = readerSetup();
+  vi.spyOn(status, "introduced").mockImplementationOnce(() => {
+    throw new Error("a bug");
+  });
+  await accepted();
+  await clock.advance(100);
+  expect(network.streams.length).toBe(2);
+  await accepted();
+  expect(status.activeSince).toBe(100);
 });

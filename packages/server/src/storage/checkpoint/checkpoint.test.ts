@@ -1,11 +1,12 @@
 import { bytesFromLatin1 as bytes } from "@etcd-ts/api";
 import { Budget, runToEnd } from "@etcd-ts/store";
 import { StoreFixture } from "@etcd-ts/store/testing";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { Clock } from "../../env.js";
 import { nodeDigest } from "../../platform/digest.js";
 import { replaceFile } from "../backend/directory.js";
 import { MemoryDisk } from "../memory/memory-disk.js";
+import { FrameFile } from "./checkpoint-files.js";
 import { Checkpointer, checkpointLimits } from "./checkpointer.js";
 import { loadCheckpoint } from "./load-checkpoint.js";
 
@@ -245,5 +246,15 @@ test.each<[string, string, (subject: Subject) => unknown]>([
   expect(await subject.restart()).toBeUndefined();
   expect(subject.logs.at(-1)).toContain(reason);
   await subject.settle();
+  expect(await subject.restart()).toBe(0);
+});
+
+test("a file that fails to close neither fails the stop nor loses its changes", async () => {
+  const subject = await Subject.filled();
+  subject.store.deleteRange("k1", "k2");
+  const close = vi.spyOn(FrameFile.prototype, "close").mockRejectedValueOnce(new Error("EIO"));
+  onTestFinished(() => close.mockRestore());
+  await subject.checkpointer.stop();
+  expect(close).toHaveBeenCalledOnce();
   expect(await subject.restart()).toBe(0);
 });

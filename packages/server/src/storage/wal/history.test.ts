@@ -2,6 +2,9 @@ import { readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs"
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { MemoryDisk } from "../memory/memory-disk.js";
+import { Framer } from "./framer.js";
+import { WalHistory } from "./history.js";
+import { frameAlignment, RecordType } from "./record.js";
 import { testEnv, withDirectory } from "./testing/directory.js";
 import { Wal } from "./wal.js";
 
@@ -133,3 +136,23 @@ test.each([
     writeFileSync(paths[1], intact);
   }),
 );
+
+test.each(["entry", "state", "snapshot"])("a malformed %s record under a valid checksum is damage", async (type) => {
+  const [{ digest }, disk] = [testEnv(), new MemoryDisk({ forgets: () => false })];
+  const framer = new Framer(digest, 0);
+  framer.checksum();
+  const offset = framer.size;
+  framer.metadata(Uint8Array.of(0x08, 0x80));
+  const bytes = Buffer.concat(framer.take());
+  // The checksum does not cover a record's type.
+  bytes[offset + frameAlignment + 1] = RecordType[type];
+  await disk.makeDirectory("/wal");
+  const file = await disk.open("/wal/0000000000000000-0000000000000000.wal", "create");
+  await file.write(0, [bytes]);
+  const syncedEnd = () => ({ sequence: 0, offset: bytes.length });
+  const history = new WalHistory({ disk, digest, directory: "/wal", segmentSizeBytes: 600, syncedEnd });
+  await expect(history.scan(1, entry(2, 1), anyBytes)).rejects.toMatchObject({
+    message: expect.stringContaining("malformed record"),
+    offset,
+  });
+});
