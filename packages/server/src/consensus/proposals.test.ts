@@ -142,3 +142,9 @@ test("what was sent to a leader that failed fails soon after its successor's fir
   proposals.tick(1000);
   expect(outcomes.slice(2)).toEqual(['sent to the next "timeout"']);
 });
+
+test("cancelling a configuration change that was refused at once gives no second outcome", () => {
+  loop.isSuspended = true;
+  change(1n)();
+  expect(outcomes).toEqual(['1 "noLeader"']);
+});

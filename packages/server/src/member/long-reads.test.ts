@@ -206,3 +206,8 @@ test("waiting reads keep their first slices only within an eighth of the shared 
     while (deferred.length > 0) turn();
   }
 });
+
+test("giving up a read that has ended in its first slice does not cancel it", () => {
+  reads.run(readOf("a", 1), () => {})();
+  expect(worked).toEqual(["a"]);
+});

@@ -72,3 +72,11 @@ test("the worker packs rows tightly, and a file that is truncated while open giv
   expect(() => database.get(lease, Uint8Array.of(9, 0))).toThrow("truncated");
   await database.close();
 });
+
+test("in format 1 the checksums are right after a commit that takes several event-loop iterations", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "checked-lmdb-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  await write(openLmdbDatabase(directory), 1);
+  await write(openCheckedLmdb(directory), 16 << 20);
+  expect(await verifyLmdb(directory, { accepts: false })).toMatchObject({ stored: "current", rows: 1, findings: [] });
+});
