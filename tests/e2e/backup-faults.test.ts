@@ -201,7 +201,7 @@ test("without a journal, a continuous backup stays restorable beside a manual on
     }
   });
   expect(await listBackups(directory)).toMatchObject([{ problems: [] }]);
-  expect(await chainsIn(directory)).toHaveLength(2);
+  expect(await chainsIn(directory)).toHaveLength(1);
 });
 
 test.each([

@@ -9,7 +9,7 @@
  *     20261223T130000.000Z-cdf818194e3a8c32-3f9a01bc-1260-1330-changes-1235-1300.pb entries 1261 to 1330
  *     20261223T140000.000Z-cdf818194e3a8c32-3f9a01bc-1330-1332-changes-1300.pb      the same, without a new revision
  *
- * Files are linked by their indexes, not by their names or checksums, so one file can replace a run of smaller ones.
+ * Files are linked by their positions, not by their names or checksums, so one file can replace a run of smaller ones.
  * They may overlap: all members apply the same entries, so two files of one history agree on what both have.
  * Further extensions (`.pb.gz.age`) name encodings of the whole file. Such a file has its place in the catalogue, and
  * a version that does not know the encoding says so when the file is needed.
@@ -110,9 +110,39 @@ export function nameOf({ path }: Pick<BackupFile, "path">): string {
   return basename(path);
 }
 
+/** A position in a history, without the term. */
+export interface Place {
+  readonly revision: number;
+  readonly index: number;
+}
+
+/**
+ * Orders by revision, and within a revision by Raft index. The index alone would not do: polled changes have only a lower
+ * bound of it, which differs from writer to writer.
+ */
+export function comparePlaces(left: Place, right: Place): number {
+  return left.revision - right.revision || left.index - right.index;
+}
+
+export function endOf({ last, origin }: BackupFile): Place {
+  return { revision: last, index: origin?.index ?? 0 };
+}
+
+/** Returns the place that a changes file continues from. The other kinds start where they end. */
+export function startOf({ first, last, origin }: BackupFile): Place {
+  return { revision: first === 0 ? last : first - 1, index: origin?.previousIndex ?? 0 };
+}
+
+/** Whether the place lies between the file's start and its end, both included. */
+export function covers(file: BackupFile, place: Place): boolean {
+  return (
+    file.origin !== undefined && comparePlaces(startOf(file), place) <= 0 && comparePlaces(place, endOf(file)) <= 0
+  );
+}
+
 /** Whether `file` has a later state than `other`; both are of one history. */
 export function isLater(file: BackupFile, other: BackupFile): boolean {
-  if (file.origin !== undefined) return other.origin === undefined || file.origin.index > other.origin.index;
+  if (file.origin !== undefined) return other.origin === undefined || comparePlaces(endOf(file), endOf(other)) > 0;
   return other.origin === undefined && file.takenAt > other.takenAt && (file.first === 0 || file.last > other.last);
 }
 

@@ -6,7 +6,17 @@
  */
 
 import { createHash } from "node:crypto";
-import { type BackupFile, isLater, type NamedFile, nameOf } from "./backup-file.js";
+import {
+  type BackupFile,
+  comparePlaces,
+  covers,
+  endOf,
+  isLater,
+  type NamedFile,
+  nameOf,
+  type Place,
+  startOf,
+} from "./backup-file.js";
 import { filesIn } from "./directory.js";
 
 export interface Chain {
@@ -82,12 +92,12 @@ export function historiesOf(files: readonly NamedFile[]): readonly History[] {
 }
 
 function historyOf(id: string, format1: readonly NamedFile[], format2: readonly NamedFile[]): History {
-  // The sort is stable, so files with the same indexes stay in the order of their times. A merged file comes before its last part.
-  const byIndex = format2.toSorted(
-    (left, right) => indexOf(left) - indexOf(right) || previousIndexOf(left) - previousIndexOf(right),
+  // The sort is stable, so files with the same places stay in the order of their times. A merged file comes before its last part.
+  const sorted = format2.toSorted(
+    (left, right) => comparePlaces(endOf(left), endOf(right)) || comparePlaces(startOf(left), startOf(right)),
   );
-  const files = [...format1, ...byIndex];
-  const chains = [...format1Chains(format1), ...format2Chains(byIndex)];
+  const files = [...format1, ...sorted];
+  const chains = [...format1Chains(format1), ...format2Chains(sorted)];
   const newest = files.reduce((latest, file) => (isLater(file, latest) ? file : latest));
   return { id, clusterId: format2[0]?.origin?.clusterId, chains, files, newest, gaps: gapsOf(files, chains) };
 }
@@ -132,7 +142,7 @@ function format2Chains(files: readonly NamedFile[]): readonly Chain[] {
   const changes = files.filter(({ kind }) => kind === "changes");
   return fulls.map((full, i) => {
     const next = fulls[i + 1];
-    const own = changes.filter((file) => next === undefined || previousIndexOf(file) < indexOf(next));
+    const own = changes.filter((file) => next === undefined || comparePlaces(startOf(file), endOf(next)) < 0);
     const state = states.find((file) => indexOf(file) === indexOf(full) && +file.takenAt === +full.takenAt);
     return { full, state, changes: longestRun(full, own) };
   });
@@ -143,16 +153,14 @@ function format2Chains(files: readonly NamedFile[]): readonly Chain[] {
  * files have been merged but not removed yet. A file that continues exactly is preferred to one that overlaps.
  */
 function longestRun(full: NamedFile, files: readonly NamedFile[]): readonly NamedFile[] {
-  const reachedBy = new Map<number, NamedFile>([[indexOf(full), full]]);
+  const keyOf = ({ revision, index }: Place): string => `${revision} ${index}`;
+  const reachedBy = new Map<string, NamedFile>([[keyOf(endOf(full)), full]]);
   const before = new Map<NamedFile, NamedFile>();
   let end = full;
   for (const file of files) {
-    if (indexOf(file) <= indexOf(end)) continue;
-    const previous = reachedBy.get(previousIndexOf(file)) ?? end;
-    if (previousIndexOf(file) > indexOf(previous) || file.first > previous.last + 1 || file.last < previous.last)
-      continue;
-    reachedBy.set(indexOf(file), file);
-    before.set(file, previous);
+    if (!isLater(file, end) || !covers(file, endOf(end))) continue;
+    before.set(file, reachedBy.get(keyOf(startOf(file))) ?? end);
+    reachedBy.set(keyOf(endOf(file)), file);
     end = file;
   }
   const run: NamedFile[] = [];
@@ -160,10 +168,14 @@ function longestRun(full: NamedFile, files: readonly NamedFile[]): readonly Name
   return run.reverse();
 }
 
-/** Whether another file has the state that `file` continues from. */
+/** Whether another file has the state that `file` continues from, or is a full backup that it leads past. */
 function hasPredecessor(file: NamedFile, files: readonly NamedFile[]): boolean {
-  const from = previousIndexOf(file);
-  return files.some((other) => indexOf(other) === from || (previousIndexOf(other) < from && from < indexOf(other)));
+  const from = startOf(file);
+  return files.some((other) =>
+    other.kind === "changes"
+      ? covers(other, from) && comparePlaces(startOf(other), from) < 0
+      : other.origin !== undefined && covers(file, endOf(other)) && isLater(file, other),
+  );
 }
 
 function gapsOf(files: readonly NamedFile[], chains: readonly Chain[]): readonly Gap[] {
@@ -193,10 +205,6 @@ export function missingBetween(after: number, last: number): string {
 
 function indexOf({ origin }: BackupFile): number {
   return origin?.index ?? 0;
-}
-
-function previousIndexOf({ origin }: BackupFile): number {
-  return origin?.previousIndex ?? 0;
 }
 
 function addTo<Value>(groups: Map<string, Value[]>, key: string, value: Value): void {

@@ -24,7 +24,7 @@ test.each([
 
 test("a file beside the chain is not believed when it is dated before what it follows", () => {
   const isBelievable = believableAt(stampsOf([10, 20, 30, "5"]), 15 * minute);
-  const file = (index, at) => isBelievable({ index, timeMs: at * minute });
+  const file = (index, at) => isBelievable({ index, revision: index, timeMs: at * minute });
   expect([file(1, 0), file(3, 0), file(3, 30), file(4, 5)]).toEqual([true, false, true, true]);
 });
 

@@ -1,5 +1,7 @@
 /** Decides which states a time may mean when the clock that noted the times was set back. Everything here is pure. */
 
+import { comparePlaces } from "./backup-file.js";
+
 /** The cluster had reached a position by a time. */
 export interface Stamp {
   readonly timeMs: number;
@@ -39,18 +41,19 @@ export function candidatesAt(stamps: readonly Stamp[], timeMs: number): readonly
 export function believableAt(
   stamps: readonly Stamp[],
   timeMs: number,
-): (file: Pick<Stamp, "index" | "timeMs">) => boolean {
-  const firstLater = stamps.reduce(
-    (first, stamp) => (stamp.timeMs > timeMs ? Math.min(first, stamp.index) : first),
-    Number.POSITIVE_INFINITY,
-  );
+): (file: Pick<Stamp, "index" | "revision" | "timeMs">) => boolean {
+  const [firstLater] = stamps.filter((stamp) => stamp.timeMs > timeMs).sort(comparePlaces);
   const known = new Set(stamps.filter(({ isOfFile }) => isOfFile).map((stamp) => `${stamp.index} ${stamp.timeMs}`));
-  return (file) => file.timeMs > timeMs || file.index <= firstLater || known.has(`${file.index} ${file.timeMs}`);
+  return (file) =>
+    file.timeMs > timeMs ||
+    firstLater === undefined ||
+    comparePlaces(file, firstLater) <= 0 ||
+    known.has(`${file.index} ${file.timeMs}`);
 }
 
 /** Splits the stamps, in the order of their positions, wherever the time goes back. */
 function runsOf(stamps: readonly Stamp[]): readonly (readonly Stamp[])[] {
-  const ordered = stamps.toSorted((a, b) => a.index - b.index || a.revision - b.revision || a.timeMs - b.timeMs);
+  const ordered = stamps.toSorted((a, b) => comparePlaces(a, b) || a.timeMs - b.timeMs);
   const runs: Stamp[][] = [];
   let latest = { promptMs: Number.POSITIVE_INFINITY, anyMs: Number.POSITIVE_INFINITY };
   for (const stamp of ordered) {

@@ -3,7 +3,7 @@
 import type { FileHeader, Uncertainty } from "@etcd-ts/api/backuppb";
 import type { CancelSignal } from "@etcd-ts/client";
 import { decodeRevisionKey } from "@etcd-ts/store";
-import { type BackupFile, isLater, nameOf, totalBytesOf } from "./backup-file.js";
+import { type BackupFile, comparePlaces, covers, endOf, isLater, nameOf, totalBytesOf } from "./backup-file.js";
 import { type Chain, filesOf, type History, lastFileOf, mayBeOfCluster, missingBetween } from "./catalogue.js";
 import { notHashed, peekHeader } from "./changes-file.js";
 import { openChecked, openUnchecked } from "./checksum.js";
@@ -15,6 +15,7 @@ import { hashOf } from "./key-hash.js";
 import { OpenChain } from "./open-chain.js";
 import { type ReadableHistory, withoutOtherKeys } from "./other-keys.js";
 import { Pacer } from "./pacer.js";
+import { firstWithUnknownBase, unpolledParts } from "./polled.js";
 import { readRetention } from "./records.js";
 import { type Backups, eachConcurrently, prefetch, type Repository, withStableListing } from "./repository.js";
 
@@ -249,13 +250,10 @@ class Inspection {
     if (state === undefined) this.#problems.push(`the state file of ${nameOf(full)} is missing`);
     const previous = state === undefined ? undefined : this.#headers.get(state)?.previous;
     if (previous === undefined || before === undefined) return;
-    if (
-      this.#history.files.some(
-        ({ origin }) => origin && origin.previousIndex <= previous.index && previous.index <= origin.index,
-      )
-    )
-      return;
-    const last = this.#history.files.findLast(({ origin }) => (origin?.index ?? 0) < previous.index);
+    if (this.#history.files.some((file) => covers(file, previous))) return;
+    const last = this.#history.files.findLast(
+      (file) => file.origin === undefined || comparePlaces(endOf(file), previous) < 0,
+    );
     if (last !== undefined) {
       this.#problems.push(`${missingBetween(last.last, previous.revision)} is missing before ${nameOf(full)}`);
     }
@@ -276,6 +274,11 @@ class Inspection {
         .filter((file) => !this.#encrypted.has(file))
         .flatMap((file) => this.#headers.get(file)?.uncertainties ?? unknown(file.first - 1, file.last + 1)),
     ];
+    const unbased = firstWithUnknownBase(chain, this.#history.files, this.#headers);
+    if (unbased !== undefined) {
+      recorded.push({ firstRevision: unbased.first - 1, endRevision: last.last + 1, parts: unpolledParts });
+      recorded.sort((left, right) => left.firstRevision - right.firstRevision);
+    }
     const files = filesOf(chain);
     return {
       format: full.origin === undefined ? 1 : 2,
@@ -295,7 +298,7 @@ function merged(uncertainties: readonly Uncertainty[], from: number): readonly U
     const last = result.at(-1);
     if (last === undefined || last.endRevision < next.firstRevision || `${last.parts}` !== `${parts}`)
       result.push(next);
-    else result[result.length - 1] = { ...last, endRevision };
+    else result[result.length - 1] = { ...last, endRevision: Math.max(last.endRevision, endRevision) };
   }
   return result;
 }

@@ -1,9 +1,19 @@
 /** Decides which state a history had at a time, from the timestamps in the headers of its files. */
 
 import type { FileHeader } from "@etcd-ts/api/backuppb";
-import { type BackupFile, isLater, type NamedFile, nameOf } from "./backup-file.js";
+import {
+  type BackupFile,
+  comparePlaces,
+  covers,
+  endOf,
+  isLater,
+  type NamedFile,
+  nameOf,
+  type Place,
+  startOf,
+} from "./backup-file.js";
 import { positionOf } from "./candidates.js";
-import { filesOf, type History, missingBetween } from "./catalogue.js";
+import { filesOf, type History, lastFileOf, missingBetween } from "./catalogue.js";
 import { notHashed, peekHeader, readHeader } from "./changes-file.js";
 import { openChecked } from "./checksum.js";
 import { believableAt, candidatesAt, type Stamp } from "./clock-steps.js";
@@ -42,6 +52,7 @@ const searchedCountMax = 500;
 const resolutionMs = 1000;
 /** A member that has just started applies its log again, and notes the present time for those changes. */
 const replayMs = 2500;
+const nowhere: Place = { revision: 0, index: 0 };
 
 /** The last known moment that is not after `time`. Rejects when there is none, or a file that may have a later one is lost. */
 export async function momentAtTime(
@@ -79,17 +90,12 @@ export async function momentAtTime(
       throw isUnreadable(error) ? fail(error.message) : error;
     });
   const header = await read(next);
-  // Changes are also shipped while a full backup is taken, so a file that spans it may know a later moment.
-  const spanning = later.find(
-    (file) =>
-      file !== next &&
-      file.kind === "changes" &&
-      (file.origin?.previousIndex ?? Number.POSITIVE_INFINITY) < (next.origin?.index ?? 0),
-  );
-  const spanningHeader = spanning && (await read(spanning));
-  const timestamps = [...(header?.timestamps ?? []), ...(spanningHeader?.timestamps ?? [])];
+  // Changes are also shipped during a full backup and by other writers, so a file that overlaps may know a later moment.
+  const headers = [header];
+  for (const file of overlapping(later, next)) headers.push(await read(file));
+  const timestamps = headers.flatMap((each) => each?.timestamps ?? []);
   const withCandidates = (moment: KnownMoment): KnownMoment => {
-    const bounds = [header, spanningHeader].flatMap((each) => (each ? [lastCandidateIn(each, moment, +time)] : []));
+    const bounds = headers.flatMap((each) => (each ? [lastCandidateIn(each, moment, +time)] : []));
     const bound = Math.min(next.last, ...bounds);
     // A backup's own time names its state.
     const isExact = bound <= moment.revision || +time === +moment.time;
@@ -98,18 +104,31 @@ export async function momentAtTime(
   const { timeMs, position } =
     timestamps
       .filter(({ timeMs }) => timeMs <= time.getTime())
-      .sort((left, right) => (left.position?.index ?? 0) - (right.position?.index ?? 0))
+      .sort((left, right) => comparePlaces(left.position ?? nowhere, right.position ?? nowhere))
       .at(-1) ?? {};
-  if (timeMs !== undefined && position !== undefined && position.index > (known?.index ?? 0)) {
+  if (
+    timeMs !== undefined &&
+    position !== undefined &&
+    position.index > 0 &&
+    (last?.origin === undefined || comparePlaces(position, endOf(last)) > 0)
+  ) {
     return withCandidates({ time: new Date(timeMs), revision: position.revision, index: position.index });
   }
   if (last === undefined || known === undefined) {
     const earliest = new Date(header?.timestamps[0]?.timeMs ?? next.takenAt);
     throw fail(`the earliest time that the backups know is ${earliest.toISOString()}`, TooEarlyError);
   }
-  const loss = lossBetween(last, next, header, later[0]);
+  const loss = lossBetween(last, next, header, later);
   if (loss !== undefined) throw fail(loss);
   return withCandidates(known);
+}
+
+/** Returns the other changes files in format 2 that start before `next` ends. */
+function overlapping(files: readonly NamedFile[], next: NamedFile): readonly NamedFile[] {
+  if (next.origin === undefined) return [];
+  return files
+    .filter((file) => file !== next && file.kind === "changes" && file.origin !== undefined)
+    .filter((file) => comparePlaces(startOf(file), endOf(next)) < 0);
 }
 
 /** The last revision that the cluster may have had at a time after `known`, by the header of the file that follows. */
@@ -127,15 +146,17 @@ function lastCandidateIn(header: FileHeader, known: KnownMoment, timeMs: number)
 async function stampsOf({ files, chains }: History, time: Date): Promise<readonly Stamp[]> {
   const chained = new Set(chains.flatMap(filesOf));
   // A full backup is dated after the changes that were shipped meanwhile, and may repeat their times by another member's clock.
-  const isRepeated = ({ kind }: NamedFile, index: number): boolean =>
+  const isRepeated = ({ kind }: NamedFile, place: Place): boolean =>
     kind !== "changes" &&
     chains.some(
-      ({ changes }) =>
-        (changes[0]?.origin?.previousIndex ?? index) < index && index <= (changes.at(-1)?.origin?.index ?? 0),
+      (chain) =>
+        comparePlaces(chain.changes[0] ? startOf(chain.changes[0]) : place, place) < 0 &&
+        chain.full.origin !== undefined &&
+        comparePlaces(place, endOf(lastFileOf(chain))) <= 0,
     );
   const stamps: Stamp[] = [];
   const add = (file: NamedFile, stamp: Stamp): void => {
-    if (!isRepeated(file, stamp.index)) stamps.push(stamp);
+    if (!isRepeated(file, stamp)) stamps.push(stamp);
   };
   const used = files.filter((file) => chained.has(file));
   for (const file of used) add(file, { timeMs: +file.takenAt, ...positionOf(file), isOfFile: true });
@@ -183,13 +204,17 @@ function lossBetween(
   last: BackupFile,
   next: NamedFile,
   header: FileHeader | undefined,
-  first: NamedFile | undefined,
+  later: readonly NamedFile[],
 ): string | undefined {
+  const [first] = later;
   if (first?.origin !== undefined && first.kind === "full" && (next.kind !== "state" || isLater(next, first))) {
     return `the state file of ${nameOf(first)} is missing`;
   }
   const previous = header?.previous ?? { index: 0, revision: next.first - 1 };
-  const isLost = last.origin === undefined ? previous.revision > last.last : previous.index > last.origin.index;
+  const isLost =
+    last.origin === undefined
+      ? previous.revision > last.last
+      : comparePlaces(previous, endOf(last)) > 0 && !later.some((file) => covers(file, endOf(last)));
   return isLost ? `${missingBetween(last.last, previous.revision)} is missing before ${nameOf(next)}` : undefined;
 }
 

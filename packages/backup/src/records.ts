@@ -13,7 +13,6 @@ import type { RetentionRecord } from "./retention.js";
 type Signal = CancelSignal | undefined;
 
 const textBytesMax = 4096;
-const singlePrefix = "single-";
 
 /** Resolves with an empty record if it is missing or damaged. */
 export async function readRetention(store: ObjectStore, history: string, signal: Signal): Promise<RetentionRecord> {
@@ -34,19 +33,9 @@ export function writerOf(store: ObjectStore, history: string, signal: Signal): P
   return readText(store, `.${history}-writer`, signal);
 }
 
-/** Whether the token is that of a continuous backup. Those of release 1.0.0 all pass for one. */
-export function isContinuousWriter(token: string | undefined): boolean {
-  return token !== undefined && !token.startsWith(singlePrefix);
-}
-
 /** Returns the new token. */
-export async function claimHistory(
-  store: ObjectStore,
-  history: string,
-  writer: "single" | "continuous",
-  signal: Signal,
-): Promise<string> {
-  const token = (writer === "single" ? singlePrefix : "") + randomBytes(8).toString("hex");
+export async function claimHistory(store: ObjectStore, history: string, signal: Signal): Promise<string> {
+  const token = randomBytes(8).toString("hex");
   await store.put(`.${history}-writer`, [Buffer.from(token)], signal);
   return token;
 }

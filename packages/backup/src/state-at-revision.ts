@@ -5,11 +5,12 @@
 
 import type { FileHeader, StateChange } from "@etcd-ts/api/backuppb";
 import { decodeLeaseRow, encodeLeaseRow, leaseRowKey, type StatePart } from "@etcd-ts/store";
-import { type BackupFile, isLater } from "./backup-file.js";
+import { type BackupFile, comparePlaces, endOf, isLater } from "./backup-file.js";
 import type { History } from "./catalogue.js";
 import type { FileState } from "./changes-file.js";
-import { isUnreadable, type UnreadableFileError } from "./error.js";
+import { isUnreadable, UnreadableFileError } from "./error.js";
 import type { OpenChain } from "./open-chain.js";
+import { firstWithUnknownBase, isPolled, unpolledParts } from "./polled.js";
 import { partsUnknownBefore } from "./timeline.js";
 import { stateParts, type UnversionedState } from "./unversioned-state.js";
 
@@ -45,6 +46,8 @@ interface Replay {
   readonly state: UnversionedState;
   readonly approximate: Set<string>;
   readonly leaseTtls: Map<bigint, number>;
+  /** The headers of the files that have been applied. */
+  readonly headers: Map<BackupFile, FileHeader | undefined>;
   lastFile: BackupFile;
   unreadable: UnreadableFileError | undefined;
 }
@@ -64,9 +67,13 @@ export async function stateAtRevision(
     ...{ backup, revision, index, state, lastFile: full, unreadable: undefined },
     approximate: new Set(),
     leaseTtls: new Map(),
+    headers: new Map(),
   };
-  if (revision < full.last || index < (full.origin?.index ?? 0)) await goBack(replay);
+  if (comparePlaces(replay, endOf(full)) < 0) await goBack(replay);
   else await goForward(replay, history);
+  if (firstWithUnknownBase(backup.chain, history?.files ?? [], replay.headers) !== undefined) {
+    for (const part of unpolledParts) replay.approximate.add(part);
+  }
   const { lastFile, leaseTtls, unreadable } = replay;
   const isCutShort = !isPast(replay, lastFile) && history !== undefined && isLater(history.newest, lastFile);
   const approximate = stateParts.filter((part) => isCutShort || replay.approximate.has(part));
@@ -75,11 +82,11 @@ export async function stateAtRevision(
 
 /** Whether all that leads up to the wanted state is in the file, or before it. */
 function isPast({ revision, index }: Replay, { last, origin }: BackupFile): boolean {
-  return last > revision || (origin !== undefined && origin.index >= index);
+  return last > revision || (last === revision && origin !== undefined && origin.index >= index);
 }
 
-function isAfter({ revision, index }: Replay, change: StateChange): boolean {
-  return change.revision > revision || change.index > index;
+function isAfter(replay: Replay, change: StateChange): boolean {
+  return comparePlaces(change, replay) > 0;
 }
 
 /** Undoes the changes between the revision and the full backup. */
@@ -116,16 +123,26 @@ async function goForward(replay: Replay, history: History | undefined): Promise<
   if (lastFile.origin === undefined || isPast(replay, lastFile)) return;
   const next = history?.files.find((file) => file.kind === "state" && isLater(file, lastFile));
   const content = await readOptional(replay, next);
-  if (next !== undefined && content?.header?.previous?.index === lastFile.origin.index) {
+  if (
+    next !== undefined &&
+    content?.header?.previous !== undefined &&
+    comparePlaces(content.header.previous, endOf(lastFile)) === 0
+  ) {
     await applyFile(replay, next, content);
   }
 }
 
 async function applyFile(replay: Replay, file: BackupFile, { header, changes, leases }: FileState): Promise<void> {
   const { backup, state, lastFile } = replay;
+  const reached = endOf(lastFile);
+  // Within one cluster, only a lower bound of the index can fall behind an earlier file.
+  if (header !== undefined && !isPolled(header) && endOf(file).index <= reached.index) {
+    throw new UnreadableFileError(`${file.path} does not continue the files before it: they are of different clusters`);
+  }
+  replay.headers.set(file, header);
   await backup.pacer.each(changes, (change) => {
     if (isAfter(replay, change)) noteLease(replay, change);
-    else if (change.index > (lastFile.origin?.index ?? 0)) state.apply(change);
+    else if (change.index > reached.index || change.revision > reached.revision) state.apply(change);
   });
   if (header === undefined) for (const part of stateParts) replay.approximate.add(part);
   else noteUncertainties(replay, header);
@@ -150,7 +167,11 @@ async function readOptional(replay: Replay, file: BackupFile | undefined): Promi
 function noteUncertainties({ revision, index, approximate }: Replay, header: FileHeader): void {
   const { uncertainties, timestamps, end } = header;
   // A file knows the states of its own timestamps. That of another file may be from before this one's journal.
-  const isStamped = timestamps.some(({ position }) => position?.index === index);
+  const isStamped = timestamps.some(({ position }) => position?.index === index && position.revision === revision);
+  // A snapshot without a journal does not show the earlier states of its own revision.
+  if (header.journalId === 0n && !isPolled(header) && end?.revision === revision && index < end.index) {
+    for (const part of stateParts) approximate.add(part);
+  }
   for (const { firstRevision, endRevision, parts } of uncertainties) {
     // Not even the state at the end of the file may be known.
     if (isStamped && endRevision <= (end?.revision ?? 0)) continue;

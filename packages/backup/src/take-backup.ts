@@ -137,7 +137,7 @@ async function take(
   await options.onStored?.(result.history);
   // A continuous backup of the history then compares the new file with its member before it goes on.
   if (result.file !== undefined && (await writerOf(store, result.history, signal)) !== undefined) {
-    await claimHistory(store, result.history, "single", signal);
+    await claimHistory(store, result.history, signal);
   }
   const { keptMs, removed } = await applyRetention(repository, result, found, options);
   const verdict = await new HistoryKeeper(repository, {

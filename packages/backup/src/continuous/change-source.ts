@@ -5,6 +5,7 @@ import type { FileHeader, Position, StateChange, Timestamp } from "@etcd-ts/api/
 import type { CallOptions, EtcdClient } from "@etcd-ts/client";
 import { encodeLeaseRow, leaseRowKey } from "@etcd-ts/store";
 import { BackupError } from "../error.js";
+import { unpolledParts } from "../polled.js";
 import type { SourceMember } from "../source-member.js";
 
 export interface Advance extends Pick<FileHeader, "uncertainties" | "timestamps"> {
@@ -73,8 +74,7 @@ export class PolledSource implements ChangeSource {
     if ((await this.#currentAuth()) !== this.#auth) throw new FullBackupNeeded("users or roles have changed");
     if (revision === position.revision) return undefined;
     const end = { index: position.index + revision - position.revision, term: 0, revision };
-    const parts = ["leases", "alarms", "compaction"];
-    const uncertainties = [{ firstRevision: position.revision, endRevision: revision + 1, parts }];
+    const uncertainties = [{ firstRevision: position.revision, endRevision: revision + 1, parts: unpolledParts }];
     return { end, changes: [], timestamps: [], uncertainties };
   }
 

@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Position } from "@etcd-ts/api/backuppb";
 import { type EtcdClient, isCompactedError, isEtcdError } from "@etcd-ts/client";
-import { totalBytesOf } from "../backup-file.js";
+import { comparePlaces, totalBytesOf } from "../backup-file.js";
 import { isOld, outgrownBytesMin } from "../backup-run.js";
 import { positionOf } from "../candidates.js";
 import { type History, lastFileOf } from "../catalogue.js";
@@ -153,7 +153,6 @@ export class ContinuousBackup {
 
   async #step(): Promise<void> {
     for (let isComplete = false; !isComplete; ) {
-      this.#takeWritersReason();
       if (this.#fullReason !== undefined || this.#foreignFile !== undefined) await this.#endShipment();
       const shipment = this.#shipment ?? (await this.#begin());
       const startedAt = Date.now();
@@ -163,7 +162,7 @@ export class ContinuousBackup {
       if (prepared === "begin again") continue;
       if (prepared !== undefined) {
         await this.#attachment?.writers.announce(this.#pacer).catch((error: unknown) => this.#noteForeignFile(error));
-        if (this.#foreignFile !== undefined || this.#takeWritersReason()) continue;
+        if (this.#foreignFile !== undefined) continue;
         const stored = await shipment.store(prepared, this.#pacer);
         this.#listener.stored?.(stored, undefined);
       }
@@ -339,7 +338,7 @@ export class ContinuousBackup {
   }
 
   async #takeFull(attachment: Attachment, histories: readonly History[], reason: string): Promise<void> {
-    // Without a journal, files do not have exact indexes, so none may span the full backup.
+    // Without a journal, the member has to prove its history again.
     if (attachment.source.journalId === 0n) this.#fullReason = reason;
     else {
       await this.#attacher.takeFull(attachment, histories, reason);
@@ -386,13 +385,6 @@ export class ContinuousBackup {
     this.#listener.doubted?.(this.#reportedDoubt, this.#doubt === undefined ? this.#presence?.obstacle : undefined);
   }
 
-  /** Returns true if another writer's file has made a full backup necessary. */
-  #takeWritersReason(): boolean {
-    const reason = this.#attachment?.writers.takeFullReason();
-    this.#fullReason ??= reason;
-    return reason !== undefined;
-  }
-
   /** Throws all other errors again. */
   #noteForeignFile(error: unknown): void {
     if (!(error instanceof ForeignFileError)) throw error;
@@ -416,6 +408,5 @@ function missingOf(history: History | undefined, shipped: Position): string | un
 
 function reaches(history: History | undefined, shipped: Position): boolean {
   const chain = history?.chains.at(-1);
-  const { index, revision } = positionOf(chain && lastFileOf(chain));
-  return index >= shipped.index && revision >= shipped.revision;
+  return comparePlaces(positionOf(chain && lastFileOf(chain)), shipped) >= 0;
 }

@@ -11,15 +11,12 @@ import type { Position } from "@etcd-ts/api/backuppb";
 import type { BackupFile } from "../backup-file.js";
 import { positionOf } from "../candidates.js";
 import type { History } from "../catalogue.js";
-import { notHashed } from "../changes-file.js";
 import { BackupError } from "../error.js";
 import type { Pacer } from "../pacer.js";
-import { claimHistory, isContinuousWriter, writerOf } from "../records.js";
+import { claimHistory, writerOf } from "../records.js";
 import type { Repository } from "../repository.js";
 import type { SourceMember } from "../source-member.js";
 import { replay, replayedCountMax } from "./takeover.js";
-
-const manualReason = "a manual backup was taken";
 
 /** The history has a file that the member's data contradicts. */
 export class ForeignFileError extends BackupError {}
@@ -32,11 +29,6 @@ export class OtherWriters {
   #checked: ReadonlySet<string>;
   #token: string | undefined;
   #hasMetOthers = false;
-  /** Whether the last file of another writer is a full backup, which polled changes cannot continue. */
-  #hasMetExactFull = false;
-  /** It outlasts an announcement that fails after it has replaced the token. */
-  #followsSingleBackup = false;
-  #fullReason: string | undefined;
 
   /** The member has proved that it continues the history with these files. */
   constructor(
@@ -58,13 +50,6 @@ export class OtherWriters {
     return hasMetOthers;
   }
 
-  /** Returns the reason if files that were found since the last call can be followed only by a full backup. */
-  takeFullReason(): string | undefined {
-    const reason = this.#fullReason;
-    this.#fullReason = undefined;
-    return reason;
-  }
-
   /** Whether another writer has stored a later state than `shipped`, which `check` has not seen yet. */
   hasOvertaken({ newest }: History, shipped: Position): boolean {
     const { index, revision } = positionOf(newest);
@@ -74,18 +59,13 @@ export class OtherWriters {
   /** Call this before each upload. Rejects with `ForeignFileError`. */
   async announce(pacer: Pacer): Promise<void> {
     const { store } = this.#repository;
-    const found = await writerOf(store, this.#history, pacer.signal);
-    if (this.#token !== undefined && this.#token === found) return;
-    this.#followsSingleBackup ||= !isContinuousWriter(found);
+    if (this.#token !== undefined && this.#token === (await writerOf(store, this.#history, pacer.signal))) return;
     this.#token = undefined;
-    const token = await claimHistory(store, this.#history, "continuous", pacer.signal);
+    const token = await claimHistory(store, this.#history, pacer.signal);
     await this.check(
       (await this.#repository.histories(pacer.signal)).find(({ id }) => id === this.#history),
       pacer,
     );
-    // Another continuous backup continues its own full backup, and would respond to ours with one more, without end.
-    if (this.#hasMetExactFull && this.#followsSingleBackup) this.#fullReason = manualReason;
-    this.#followsSingleBackup = false;
     this.#token = token;
   }
 
@@ -109,10 +89,6 @@ export class OtherWriters {
       if (finding.kind === "contradicts") {
         throw new ForeignFileError(`another cluster with the same id has written ${last.path}: ${finding.reason}`);
       }
-      // A manual backup has the exact Raft index. Polled changes have a lower bound, so they would be sorted before it.
-      const isManual = last.kind === "changes" && (header?.hashCompactRevision ?? notHashed) !== notHashed;
-      if (journal === undefined && isManual) this.#fullReason = manualReason;
-      this.#hasMetExactFull = journal === undefined && last.kind !== "changes";
     }
     this.#checked = new Set(files.map(({ path }) => path));
   }

@@ -5,6 +5,7 @@
 
 import type { FileHeader, Position, Proof } from "@etcd-ts/api/backuppb";
 import { isCompactedError } from "@etcd-ts/client";
+import { isLater } from "../backup-file.js";
 import { type History, lastFileOf } from "../catalogue.js";
 import type { RecordVisitor } from "../changes-file.js";
 import { digesterOf } from "../digester.js";
@@ -87,5 +88,5 @@ export async function checkRecords(
 /** Whether a chain leads to the history's last file. */
 export function isRestorable({ chains, newest }: History): boolean {
   const chain = chains.at(-1);
-  return chain?.state !== undefined && lastFileOf(chain).origin?.index === newest.origin?.index;
+  return chain?.state !== undefined && !isLater(newest, lastFileOf(chain));
 }

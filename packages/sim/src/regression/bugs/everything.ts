@@ -187,7 +187,7 @@ export const everythingBugs: readonly Bug[] = [
     history:
       "our own: a manual backup from a host whose clock is behind makes a restore by time give a later state as exact",
     file: "backup/src/clock-steps.ts",
-    find: "file.index <= firstLater",
+    find: "comparePlaces(file, firstLater) <= 0",
     replace: "true",
     replay: run(1, ["clock-step", "manual-backup"], backedUp),
   },
