@@ -68,8 +68,8 @@ export const volumeIncidents: Readonly<Record<Kind, Incident>> = {
     if (site.options.join !== "one-url" || !(await scene.calm())) return;
     const founder = site.members.find((node) => site.autoOperator?.isFounder(node));
     if (founder === undefined) return;
-    // Alone, it follows the flags of the last restore, and those may be refused by now.
-    site.toleratesRefusal ||= "restore-history" in site.flags;
+    // Alone, it follows the flags of the last restore, which are refused if they are outdated or no history is current yet.
+    site.toleratesRefusal ||= "restore-from" in site.flags;
     const node = await startApart(scene, founder);
     if (site.processOf(node)?.isOutsider !== true) return;
     // doctor must be critical. Only the operator can know which of the two clusters is the right one.
