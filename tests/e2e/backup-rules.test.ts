@@ -678,3 +678,16 @@ describe("claims of health and exactness", () => {
     expect(await at(100)).toMatchObject({ revision: 3, approximate: [] });
   });
 });
+
+test("a deposed leader continues a history, but leaves beginning one to its successor", async () => {
+  await put("a");
+  const deposed = await shipperOf(subject, { isDeposed: () => true });
+  await expect(deposed.ship()).rejects.toThrow("the new leader begins the next history");
+  expect(await historyIds()).toEqual([]);
+  const leader = await shipperOf(subject);
+  await leader.ship();
+  await put("b");
+  await deposed.finish();
+  expect(await historyIds()).toEqual([leader.seen.history]);
+  expect(await restored()).toEqual(await stateOf(subject.client));
+});

@@ -128,7 +128,7 @@ export class Attacher {
     const own = this.#standby.holding(position.revision) ? undefined : await this.startBuffer(position.revision);
     try {
       await this.#upload(result, histories, async () => {
-        if (before === undefined) await refuseSecondBeginning(this.#repository, found, signal);
+        if (before === undefined) await this.#refuseSecondBeginning(found);
         await recordOrigin(this.#repository, result, found, this.#writer, signal);
         if (before !== undefined) await writers.announce(this.#pacer);
       });
@@ -191,6 +191,12 @@ export class Attacher {
   async close(): Promise<void> {
     // What cannot be removed now goes with the scratch directory.
     await Promise.allSettled([this.#standby.close(), this.#snapshot.close()]);
+  }
+
+  async #refuseSecondBeginning(found: Survey): Promise<void> {
+    await refuseSecondBeginning(this.#repository, found, this.#pacer.signal);
+    // An election starts the old leader's last shipment and the new one's first together, so no listing shows the other.
+    if (this.#options.isDeposed?.() === true) throw new BackupError("the new leader begins the next history");
   }
 
   get #writer(): Writer {

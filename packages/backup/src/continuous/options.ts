@@ -37,6 +37,8 @@ export interface ContinuousOptions extends Provenance {
   readonly isKeptMsDefault?: boolean | undefined;
   /** Default: `same-cluster`. `always` applies until a history has been begun. */
   readonly newHistory?: NewHistoryPolicy | undefined;
+  /** Whether another member leads by now. That one begins a history if the cluster needs one. */
+  isDeposed?(): boolean;
   /** The backup counts as caught up only while a restore with these settings would take it. */
   readonly restoreSettings?: RestoreSettings | undefined;
   /** The number of milliseconds between two shipments. Default: one second. */

@@ -50,9 +50,10 @@ export async function openContinuousBackup(
         provenance = { ...provenance, isForced: false, lastHistory: history };
         noteBackup(disk, `${dataDir}/member`, history).catch((error: unknown) => warnOfNote(member, error));
       };
+      const isDeposed = (): boolean => member.leader !== 0n && member.leader !== member.memberId;
       // Another leader takes the cluster's first backup, so this member must not begin a history when it leads again.
       member.onLeaderChange(() => {
-        if (provenance.isForced !== true || member.leader === 0n || member.leader === member.memberId) return;
+        if (provenance.isForced !== true || !isDeposed()) return;
         provenance = { ...provenance, isForced: false };
         forgetForcedStart(disk, `${dataDir}/member`).catch((error: unknown) => warnOfNote(member, error));
       });
@@ -60,6 +61,7 @@ export async function openContinuousBackup(
       const options = {
         fullIntervalMs,
         keptMs,
+        isDeposed,
         member: writerName(config),
         restoreSettings: restoreSettingsOf(config),
         newHistory: memory ? "allow" : "same-cluster",
