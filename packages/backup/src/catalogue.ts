@@ -171,11 +171,13 @@ function longestRun(full: NamedFile, files: readonly NamedFile[]): readonly Name
 /** Whether another file has the state that `file` continues from, or is a full backup that it leads past. */
 function hasPredecessor(file: NamedFile, files: readonly NamedFile[]): boolean {
   const from = startOf(file);
-  return files.some((other) =>
-    other.kind === "changes"
+  return files.some((other) => {
+    // This runs for each pair of files, and a store that denies deleting has very many.
+    if (other.last < from.revision) return false;
+    return other.kind === "changes"
       ? covers(other, from) && comparePlaces(startOf(other), from) < 0
-      : other.origin !== undefined && covers(file, endOf(other)) && isLater(file, other),
-  );
+      : other.origin !== undefined && covers(file, endOf(other)) && isLater(file, other);
+  });
 }
 
 function gapsOf(files: readonly NamedFile[], chains: readonly Chain[]): readonly Gap[] {
