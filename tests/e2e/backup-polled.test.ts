@@ -137,6 +137,27 @@ test("a later full backup of the same revision does not make the time of polled 
   });
 });
 
+test.each(["ba", "fa", "iab"])("writers %j that record one revision in turn are no clock step", async (steps) => {
+  const manual = (isFull) => () => takeBackup(client, directory, { ...schedule, isFull });
+  await follow({}, { mergedFiles: 2 }, (a) =>
+    follow({}, { mergedFiles: 2 }, async (b) => {
+      await write().then(a);
+      await write().then(b);
+      const { revision } = await write();
+      const times = [];
+      for (const step of steps) {
+        times.push(new Date());
+        await { a, b, i: manual(false), f: manual(true) }[step]();
+        vi.setSystemTime(Date.now() + 2000);
+      }
+      await write().then(a).then(b);
+      for (const time of times) {
+        expect(await findRestorePoint(directory, undefined, { time })).toMatchObject({ revision });
+      }
+    }),
+  );
+});
+
 test("a lost file that no other writer covers is a gap", async () => {
   await follow({}, {}, async (ship) => {
     await write().then(ship);

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { believableAt, candidatesAt } from "./clock-steps.js";
+import { believableAt, candidatesAt, withRaisedIndexes } from "./clock-steps.js";
 
 const minute = 60_000;
 /** Revisions from 1 on, at these minutes. A string is the time in a file's name. */
@@ -26,6 +26,11 @@ test("a file beside the chain is not believed when it is dated before what it fo
   const isBelievable = believableAt(stampsOf([10, 20, 30, "5"]), 15 * minute);
   const file = (index, at) => isBelievable({ index, revision: index, timeMs: at * minute });
   expect([file(1, 0), file(3, 0), file(3, 30), file(4, 5)]).toEqual([true, false, true, true]);
+});
+
+test("a step between polled revisions is still found", () => {
+  const stamps = withRaisedIndexes(stampsOf([10, 60, 50, 70]), []);
+  expect(candidatesAt(stamps, 55 * minute).map(({ revision }) => revision)).toEqual([1, 3]);
 });
 
 test("a clock that never goes back leaves one candidate", () => {

@@ -43,17 +43,30 @@ export function believableAt(
   timeMs: number,
 ): (file: Pick<Stamp, "index" | "revision" | "timeMs">) => boolean {
   const [firstLater] = stamps.filter((stamp) => stamp.timeMs > timeMs).sort(comparePlaces);
-  const known = new Set(stamps.filter(({ isOfFile }) => isOfFile).map((stamp) => `${stamp.index} ${stamp.timeMs}`));
+  const known = new Set(stamps.filter(({ isOfFile }) => isOfFile).map((stamp) => `${stamp.revision} ${stamp.timeMs}`));
   return (file) =>
     file.timeMs > timeMs ||
     firstLater === undefined ||
     comparePlaces(file, firstLater) <= 0 ||
-    known.has(`${file.index} ${file.timeMs}`);
+    known.has(`${file.revision} ${file.timeMs}`);
+}
+
+/**
+ * Polled stamps have only a lower bound of the index, so a later one may sort before another writer's stamp of the same revision,
+ * as if the clock had been set back. Returns them with the highest index that their revision is known to have had by their time.
+ */
+export function withRaisedIndexes(polled: readonly Stamp[], others: readonly Stamp[]): readonly Stamp[] {
+  const byRevision = new Map<number, Stamp[]>(polled.map(({ revision }) => [revision, []]));
+  for (const stamp of [...polled, ...others]) byRevision.get(stamp.revision)?.push(stamp);
+  return polled.map((stamp) => {
+    const earlier = byRevision.get(stamp.revision)?.filter(({ timeMs }) => timeMs <= stamp.timeMs) ?? [];
+    return { ...stamp, index: earlier.reduce((highest, { index }) => Math.max(highest, index), stamp.index) };
+  });
 }
 
 /** Splits the stamps, in the order of their positions, wherever the time goes back. */
 function runsOf(stamps: readonly Stamp[]): readonly (readonly Stamp[])[] {
-  const ordered = stamps.toSorted((a, b) => comparePlaces(a, b) || a.timeMs - b.timeMs);
+  const ordered = stamps.toSorted((a, b) => comparePlaces(a, b) || a.timeMs - b.timeMs || +b.isOfFile - +a.isOfFile);
   const runs: Stamp[][] = [];
   let latest = { promptMs: Number.POSITIVE_INFINITY, anyMs: Number.POSITIVE_INFINITY };
   for (const stamp of ordered) {

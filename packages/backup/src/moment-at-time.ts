@@ -16,9 +16,10 @@ import { positionOf } from "./candidates.js";
 import { filesOf, type History, lastFileOf, missingBetween } from "./catalogue.js";
 import { notHashed, peekHeader, readHeader } from "./changes-file.js";
 import { openChecked } from "./checksum.js";
-import { believableAt, candidatesAt, type Stamp } from "./clock-steps.js";
+import { believableAt, candidatesAt, type Stamp, withRaisedIndexes } from "./clock-steps.js";
 import type { SignOfLife } from "./current/objects.js";
 import { BackupError, isUnreadable } from "./error.js";
+import { isPolled } from "./polled.js";
 import { eachConcurrently } from "./repository.js";
 
 /** A state that the cluster is known to have had. */
@@ -65,7 +66,7 @@ export async function momentAtTime(
   const stamps = await stampsOf(history, time);
   refuseAmbiguous(stamps, time);
   const isBelievable = believableAt(stamps, +time);
-  const files = history.files.filter((file) => isBelievable({ timeMs: +file.takenAt, ...positionOf(file) }));
+  const files = history.files.filter((file) => isBelievable(stampOf(file)));
   const before = files.filter(isBefore);
   const last = before.reduce<NamedFile | undefined>((a, b) => (a === undefined || isLater(b, a) ? b : a), undefined);
   const known = last && { time: last.takenAt, revision: last.last, index: last.origin?.index };
@@ -155,11 +156,11 @@ async function stampsOf({ files, chains }: History, time: Date): Promise<readonl
         comparePlaces(place, endOf(lastFileOf(chain))) <= 0,
     );
   const stamps: Stamp[] = [];
+  const polledStamps: Stamp[] = [];
+  const polledFiles = new Set<NamedFile>();
   const add = (file: NamedFile, stamp: Stamp): void => {
-    if (!isRepeated(file, stamp)) stamps.push(stamp);
+    if (!isRepeated(file, stamp)) (polledFiles.has(file) ? polledStamps : stamps).push(stamp);
   };
-  const used = files.filter((file) => chained.has(file));
-  for (const file of used) add(file, { timeMs: +file.takenAt, ...positionOf(file), isOfFile: true });
   const distanceOf = ({ takenAt }: NamedFile): number => Math.abs(+takenAt - +time);
   // A leader with another clock may have shipped changes that the chain has from the next one.
   const nearest = files
@@ -169,11 +170,17 @@ async function stampsOf({ files, chains }: History, time: Date): Promise<readonl
     const header = await peekHeader(file).catch((error: unknown) => {
       if (!isUnreadable(error)) throw error;
     });
+    if (header !== undefined && isPolled(header)) polledFiles.add(file);
     for (const { timeMs, position } of header?.timestamps.slice(0, -1) ?? []) {
       if (position !== undefined) add(file, { timeMs, ...position, isOfFile: false });
     }
   });
-  return stamps;
+  for (const file of files.filter((each) => chained.has(each))) add(file, stampOf(file));
+  return [...stamps, ...withRaisedIndexes(polledStamps, [...stamps, ...files.map(stampOf)])];
+}
+
+function stampOf(file: NamedFile): Stamp {
+  return { timeMs: +file.takenAt, ...positionOf(file), isOfFile: true };
 }
 
 function refuseAmbiguous(stamps: readonly Stamp[], time: Date): void {
