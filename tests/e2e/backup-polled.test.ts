@@ -183,4 +183,7 @@ test("changes with an exact index are not joined to a full backup with a higher 
   const { chain, warnings } = await findRestorePoint(directory, undefined);
   expect(chain.full.last).toBe(2);
   expect(warnings[0]).toContain("they are of different clusters");
+  rmSync(chain.full.path);
+  await expect(findRestorePoint(directory, undefined)).rejects.toThrow("they are of different clusters");
+  await expect(findRestorePoint(directory, undefined)).rejects.not.toThrow("the last restorable revision");
 });

@@ -691,3 +691,12 @@ test("a deposed leader continues a history, but leaves beginning one to its succ
   expect(await historyIds()).toEqual([leader.seen.history]);
   expect(await restored()).toEqual(await stateOf(subject.client));
 });
+
+test("a first shipment continues the history that another writer has begun meanwhile", async () => {
+  await put("a");
+  const [early, late] = [await shipperOf(subject), await shipperOf(subject)];
+  vi.spyOn(late.objects, "list").mockImplementationOnce(() => early.ship().then(() => []));
+  await late.ship();
+  expect(await historyIds()).toEqual([late.seen.history]);
+  expect(late.seen.history).toBe(early.seen.history);
+});

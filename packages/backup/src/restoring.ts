@@ -234,7 +234,8 @@ async function failureOf(directory: string, history: History, revision: number, 
   if (causes.size === 0) causes.add("it was compacted before a backup was taken, or its backup was removed");
   const next = history.chains.find(({ full }) => full.last > revision);
   const instead = [
-    end === undefined ? "no earlier revision can be restored" : `the last restorable revision is ${end.last}`,
+    ...(end === undefined ? ["no earlier revision can be restored"] : []),
+    ...(end !== undefined && end.last < revision ? [`the last restorable revision is ${end.last}`] : []),
     ...(next === undefined ? [] : [`the next full backup is of revision ${next.full.last}`]),
   ];
   return `cannot restore revision ${revision} of ${directory}: ${[...causes, ...instead].join("; ")}`;

@@ -15,6 +15,7 @@ import { BackupError } from "../error.js";
 import { removeExpired, settleRetention } from "../expire.js";
 import { Pacer } from "../pacer.js";
 import type { Repository } from "../repository.js";
+import { SecondBeginningError } from "../succession.js";
 import { writesClearText } from "../take-backup.js";
 import { withTimeLimit } from "../time-limit.js";
 import { Attacher, type Attachment, type Start } from "./attach.js";
@@ -91,6 +92,7 @@ export class ContinuousBackup {
   ship(): Promise<void> {
     const step = this.#stepping
       .then(() => this.#step())
+      .catch((error: unknown) => (error instanceof SecondBeginningError ? this.#step() : Promise.reject(error)))
       .catch((error: unknown) => {
         // A cluster of Go etcd that has been emptied or restored does not respond to the token from before.
         if (isEtcdError(error)) this.#client.forgetToken();
