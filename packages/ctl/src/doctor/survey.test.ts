@@ -31,3 +31,9 @@ test("an election during that wait is not reported as a missing leader", async (
   const views = [waiting, { leader: "0" }, waiting, {}];
   expect(await reportedView(() => views.shift())).toMatchObject({ leader: "1", backup: undefined });
 });
+
+test("the lag of that wait is not reported before the next shipment has ended it", async () => {
+  const lagging = (lagSeconds) => ({ backup: { kind: "continuous", lagSeconds } });
+  const views = [waiting, lagging(21), lagging(0)];
+  expect(await reportedView(() => views.shift())).toMatchObject(lagging(0));
+});

@@ -44,7 +44,10 @@ export async function surveyCluster(connected: Connected, notify: (line: string)
     await delay(settleMs);
     survey = await surveySettled(connected);
   } while (awaitsHistory(survey.state) && performance.now() < endMs);
-  return survey;
+  if (awaitsHistory(survey.state)) return survey;
+  // Only the next shipment counts as a success, and resets the lag.
+  await delay(settleMs);
+  return surveySettled(connected);
 }
 
 async function surveySettled(connected: Connected): Promise<Survey> {
