@@ -24,6 +24,7 @@ interface Sample {
   readonly timeline: Timeline;
   readonly revision: number;
   readonly isLeader: boolean;
+  readonly isPaused: boolean;
 }
 
 type Backup = Entries["backup"];
@@ -64,7 +65,7 @@ export class BackupChecker {
   /** To be called several times a second. */
   sample(): void {
     const { timeline, world, cluster, expected } = this.#site;
-    for (const { member } of cluster.serving) {
+    for (const { member, running } of cluster.serving) {
       if (member === undefined || timeline === undefined || expected !== undefined) continue;
       const { isLeader, clock, mvcc, metrics } = member;
       this.#samples.push({
@@ -74,6 +75,7 @@ export class BackupChecker {
         timeline,
         revision: mvcc.currentRevision(),
         isLeader,
+        isPaused: running?.incarnation.paused === true,
       });
       const { kind, history } = metrics.backupState?.obstacle ?? {};
       if (kind === "not-current" || kind === "undecided") this.unusedHistory = history;
@@ -208,10 +210,13 @@ export class BackupChecker {
     }
   }
 
-  /** A clock that steps again within a second may leave no time in the backups. */
+  /** A clock that steps again before the process has run for a second may leave no time in the backups. */
   #isOfLastingSetting({ member, atMs, wallMs }: Sample): boolean {
     const same = this.#samples.filter(
-      (each) => each.member === member && Math.abs(each.wallMs - wallMs - (each.atMs - atMs)) < timeToleranceMs,
+      (each) =>
+        each.member === member &&
+        !each.isPaused &&
+        Math.abs(each.wallMs - wallMs - (each.atMs - atMs)) < timeToleranceMs,
     );
     return (same.at(-1)?.atMs ?? atMs) - (same[0]?.atMs ?? atMs) >= 1000;
   }

@@ -154,7 +154,7 @@ export const volumeIncidents: Readonly<Record<Kind, Incident>> = {
       await site.canary.makeEarlier(node, { flips: node === flipped });
       for (const [path] of node === lost ? databasesOf(node) : [])
         node.machine.databases.set(path, random.chance(0.7) ? DatabaseContent.unreadable() : DatabaseContent.lost());
-      node.wasDamaged ||= site.canary.isFlipped;
+      node.wasDamaged ||= site.canary.isFlipped || node === lost;
       site.earlierReleases.delete(node);
       site.switchOn(node);
       await site.sleep(random.exponential(node === lost ? 6000 : 1500));
