@@ -208,3 +208,25 @@ test("of two leaders that begin in an empty store, the one that stays is current
   const options = { history: b, writer: "m", isRepeated: true, isFirst: true, confirm: async () => 1 };
   expect([await run(2, new HistoryKeeper(repository, options)), await restored()]).toEqual([["current"], b]);
 });
+
+const firstKeeperOf = (history, isRepeated) =>
+  new HistoryKeeper(repository, { history, writer: "m", isRepeated, isFirst: true, confirm: async () => 1 });
+
+test.each([true, false])("writers whose first records tie set nothing aside (repeated: %s)", async (isRepeated) => {
+  removeHidden();
+  addFile(b, 6);
+  const keepers = [firstKeeperOf(a, true), firstKeeperOf(b, isRepeated)];
+  expect(await Promise.all(keepers.map((keeper) => keeper.review()))).toEqual(["undecided", "undecided"]);
+  const { records, aside } = await readStanding(repository);
+  expect([records.map(({ number }) => number), [...aside]]).toEqual([[1, 1], []]);
+  await setCurrentHistory(repository, a);
+  expect(await run(2, ...keepers)).toEqual(["current", "not-current"]);
+});
+
+test("a restore does not prefer a single backup to a leader that began at the same time", async () => {
+  removeHidden();
+  addFile(b, 6);
+  expect(await firstKeeperOf(b, false).settle()).toBe("undecided");
+  expect(await run(60, firstKeeperOf(a, true))).toEqual(["undecided"]);
+  await refuses();
+});

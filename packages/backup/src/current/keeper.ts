@@ -120,9 +120,13 @@ export class HistoryKeeper {
     const own = histories.find((history) => history.id === id);
     if (own === undefined) return false;
     if (records.length === 0 && this.#options.isFirst === true) {
-      // A deposed leader may have begun a history at the same time. The record leaves it out, so it is set aside.
+      // Another writer may have begun a history at the same time. The record leaves it out, so it is undecided.
       await takeOver(this.#repository, { ...standing, histories: [own] }, own, [], signal);
-      if (histories.length > 1) await this.#setNewcomersAside(await readStanding(this.#repository, signal));
+      // A single backup leaves it so, because the other history may be the one that goes on.
+      if (histories.length > 1 && this.#options.isRepeated) {
+        const recorded = await readStanding(this.#repository, signal);
+        if (recorded.current?.id === id) await this.#setNewcomersAside(recorded);
+      }
     } else if (records.length === 0) await writeFirstRecord(this.#repository, standing, signal);
     else if (histories.length === 1 && (record === undefined || (own !== current && isNewcomer(standing, own)))) {
       // The record is damaged, or is all that was left in an emptied store.

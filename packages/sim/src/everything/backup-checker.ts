@@ -40,6 +40,8 @@ export class BackupChecker {
   chosenRevision: number | undefined;
   /** The history that the last leader has reported as not current. The operator knows it from doctor. */
   unusedHistory: string | undefined;
+  /** A manual backup has started before the bucket had a full backup, so it may have overlapped the leader's first. */
+  hasEarlyManualBackup = false;
   /** How many states were restored and compared. */
   restores = 0;
   readonly #site: Site;
@@ -60,6 +62,10 @@ export class BackupChecker {
       // No run lasts as long as the retention.
       removed: (name) => site.report(isFullBackup(name) ? `${name} was deleted within the retention` : undefined),
     });
+  }
+
+  noteManualBackup(): void {
+    this.hasEarlyManualBackup ||= ![...this.bucket.objects.keys()].some(isFullBackup);
   }
 
   /** To be called several times a second. */

@@ -122,6 +122,7 @@ export const incidents: Readonly<Record<IncidentKind, Incident>> = {
   /** It may fail or be refused. What it does to the store is checked there. */
   async "manual-backup"({ site, random }) {
     const encrypts = site.has("encryption") && random.chance(0.7);
+    site.backups.noteManualBackup();
     await site.tool().etcdctl([
       ...[endpointsFlag([random.pick(site.present)]), "--command-timeout=5s", "backup", bucketUrl],
       ...(random.chance(0.6) ? ["--full"] : []),
