@@ -37,3 +37,8 @@ test("the lag of that wait is not reported before the next shipment has ended it
   const views = [waiting, lagging(21), lagging(0)];
   expect(await reportedView(() => views.shift())).toMatchObject(lagging(0));
 });
+
+test("a severe finding ends that wait at once", async () => {
+  const views = [waiting, { leader: "0" }, { leader: "0" }, {}];
+  expect(await reportedView(() => views.shift())).toMatchObject({ leader: "0" });
+});

@@ -44,7 +44,7 @@ export async function surveyCluster(connected: Connected, notify: (line: string)
     await delay(settleMs);
     survey = await surveySettled(connected);
   } while (awaitsHistory(survey.state) && performance.now() < endMs);
-  if (awaitsHistory(survey.state)) return survey;
+  if (awaitsHistory(survey.state) || hasSevereFinding(survey.state)) return survey;
   // Only the next shipment counts as a success, and resets the lag.
   await delay(settleMs);
   return surveySettled(connected);
@@ -61,9 +61,13 @@ async function surveySettled(connected: Connected): Promise<Survey> {
 function awaitsHistory(state: ClusterState): boolean {
   const findings = findingsIn(state, undefined);
   return (
-    !findings.some(({ kind }) => isSevere(kind)) &&
+    !hasSevereFinding(state) &&
     findings.some((finding) => finding.kind === "backupNotRestored" && finding.obstacle.kind === "waiting")
   );
+}
+
+function hasSevereFinding(state: ClusterState): boolean {
+  return findingsIn(state, undefined).some(({ kind }) => isSevere(kind));
 }
 
 function isUnsettled(state: ClusterState): boolean {
