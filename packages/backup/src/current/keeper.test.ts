@@ -33,8 +33,8 @@ beforeEach(async () => {
 });
 afterEach(() => vi.useRealTimers());
 
-function addFile(history, index) {
-  objects.set(`${new Date().toISOString().replace(/[-:]/g, "")}-${history}-${history}-${index}-full-${index}.db`, "");
+function addFile(history, index, cluster = history) {
+  objects.set(`${new Date().toISOString().replace(/[-:]/g, "")}-${cluster}-${history}-${index}-full-${index}.db`, "");
 }
 
 function keeperOf(history, confirm = async () => 1) {
@@ -225,8 +225,10 @@ test.each([true, false])("writers whose first records tie set nothing aside (rep
 
 test("a restore does not prefer a single backup to a leader that began at the same time", async () => {
   removeHidden();
-  addFile(b, 6);
+  addFile(b, 6, a);
   expect(await firstKeeperOf(b, false).settle()).toBe("undecided");
   expect(await run(60, firstKeeperOf(a, true))).toEqual(["undecided"]);
+  const next = new HistoryKeeper(repository, { history: b, writer: "c", isRepeated: false, confirm: async () => 1 });
+  expect(await next.settle()).toBe("undecided");
   await refuses();
 });

@@ -122,11 +122,7 @@ export class HistoryKeeper {
     if (records.length === 0 && this.#options.isFirst === true) {
       // Another writer may have begun a history at the same time. The record leaves it out, so it is undecided.
       await takeOver(this.#repository, { ...standing, histories: [own] }, own, [], signal);
-      // A single backup leaves it so, because the other history may be the one that goes on.
-      if (histories.length > 1 && this.#options.isRepeated) {
-        const recorded = await readStanding(this.#repository, signal);
-        if (recorded.current?.id === id) await this.#setNewcomersAside(recorded);
-      }
+      if (histories.length > 1) await this.#setNewcomersAside(await readStanding(this.#repository, signal));
     } else if (records.length === 0) await writeFirstRecord(this.#repository, standing, signal);
     else if (histories.length === 1 && (record === undefined || (own !== current && isNewcomer(standing, own)))) {
       // The record is damaged, or is all that was left in an emptied store.
@@ -136,9 +132,13 @@ export class HistoryKeeper {
   }
 
   async #setNewcomersAside(standing: Standing): Promise<boolean> {
-    const newcomers = standing.undecided.filter(
-      (history) => isNewcomer(standing, history) && standing.origins.get(history.id)?.cause !== "fork",
-    );
+    const { current, origins } = standing;
+    if (current?.id !== this.#options.history) return false;
+    // A history without an origin may be this cluster's continuous backup, which a single backup must not displace.
+    const isInDoubt = ({ id, clusterId }: History): boolean =>
+      origins.get(id)?.cause === "fork" ||
+      (!this.#options.isRepeated && !origins.has(id) && clusterId === current.clusterId);
+    const newcomers = standing.undecided.filter((history) => isNewcomer(standing, history) && !isInDoubt(history));
     // Only life after the listing shows that this history has outlived their beginning.
     if (newcomers.length === 0 || !(await this.showLife())) return false;
     for (const { id } of newcomers) await setAside(this.#repository.store, id, this.#options.signal);
