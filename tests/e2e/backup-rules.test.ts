@@ -692,6 +692,13 @@ test("a deposed leader continues a history, but leaves beginning one to its succ
   expect(await restored()).toEqual(await stateOf(subject.client));
 });
 
+test("a deposed leader that begins no history warns, but reports no failure", async () => {
+  const listener = { failed: vi.fn(), doubted: vi.fn(), warned: vi.fn() };
+  await (await shipperOf(subject, { isDeposed: () => true, listener })).finish();
+  expect([listener.failed.mock.calls, listener.doubted.mock.calls]).toEqual([[], []]);
+  expect(listener.warned).toHaveBeenCalledWith(expect.stringContaining("may not be stored"));
+});
+
 test("a first shipment continues the history that another writer has begun meanwhile", async () => {
   await put("a");
   const [early, late] = [await shipperOf(subject), await shipperOf(subject)];

@@ -64,6 +64,9 @@ export function closedHistories({ standing }: Survey, { isForced, isRepeated }: 
 /** Another writer has begun a history of the cluster during this backup. The next attempt can continue it. */
 export class SecondBeginningError extends BackupError {}
 
+/** The member no longer leads, so it leaves a new history to its successor. That is no failure of the backup. */
+export class DeposedError extends BackupError {}
+
 /** Call this before a new history is stored. Two successors of one history would keep each other from becoming current. */
 export async function refuseSecondBeginning(
   repository: Repository,

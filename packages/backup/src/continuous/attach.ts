@@ -12,7 +12,14 @@ import type { Pacer } from "../pacer.js";
 import { contradicts, type Finding } from "../proof-check.js";
 import type { Repository } from "../repository.js";
 import { type MemberJournal, SourceMember } from "../source-member.js";
-import { closedHistories, policyFor, recordOrigin, refuseSecondBeginning, type Writer } from "../succession.js";
+import {
+  closedHistories,
+  DeposedError,
+  policyFor,
+  recordOrigin,
+  refuseSecondBeginning,
+  type Writer,
+} from "../succession.js";
 import { refuseClearText, uploadResult } from "../take-backup.js";
 import { type ChangeSource, journalSource, PolledSource } from "./change-source.js";
 import { bufferDefault, type ContinuousOptions, defaults } from "./options.js";
@@ -196,7 +203,7 @@ export class Attacher {
   async #refuseSecondBeginning(found: Survey): Promise<void> {
     await refuseSecondBeginning(this.#repository, found, this.#pacer.signal);
     // An election starts the old leader's last shipment and the new one's first together, so no listing shows the other.
-    if (this.#options.isDeposed?.() === true) throw new BackupError("the new leader begins the next history");
+    if (this.#options.isDeposed?.() === true) throw new DeposedError("the new leader begins the next history");
   }
 
   get #writer(): Writer {

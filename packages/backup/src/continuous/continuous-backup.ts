@@ -15,7 +15,7 @@ import { BackupError } from "../error.js";
 import { removeExpired, settleRetention } from "../expire.js";
 import { Pacer } from "../pacer.js";
 import type { Repository } from "../repository.js";
-import { SecondBeginningError } from "../succession.js";
+import { DeposedError, SecondBeginningError } from "../succession.js";
 import { writesClearText } from "../take-backup.js";
 import { withTimeLimit } from "../time-limit.js";
 import { Attacher, type Attachment, type Start } from "./attach.js";
@@ -212,7 +212,8 @@ export class ContinuousBackup {
       .attach(this.#attachment, this.#fullReason ?? this.#loss)
       .catch((error: unknown) => {
         if (error instanceof ForeignFileError) this.#foreignFile = error;
-        this.#setDoubts(this.#loss, messageOf(error));
+        const hasGivenWay = error instanceof DeposedError || error instanceof SecondBeginningError;
+        if (!hasGivenWay) this.#setDoubts(this.#loss, messageOf(error));
         throw error;
       });
     if (start.attachment.history !== this.#attachment?.history) this.#listAt = Number.NEGATIVE_INFINITY;
@@ -394,7 +395,7 @@ export class ContinuousBackup {
   }
 
   #report(error: unknown): void {
-    if (!this.#closing.signal.aborted) this.#listener.failed?.(error);
+    if (!this.#closing.signal.aborted && !(error instanceof DeposedError)) this.#listener.failed?.(error);
   }
 }
 
