@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { expect, test } from "vitest";
 import { MessageReader } from "./message-reader.js";
 
@@ -60,6 +61,34 @@ test("messages come whole and in order, wherever the data are cut and whenever t
       expect([seen, reader.heldBytes]).toEqual([sizes, 0]);
     }
   }
+});
+
+test.each([1000, 16_384, 32_768, 50_001, 200_000])("large messages in parts of %i bytes keep every byte", (part) => {
+  const messages = [7, 49_147, 65_531, 65_532, 300_000, 0, 1 << 20, 9].map((size) => randomBytes(size));
+  const data = Buffer.concat(messages.flatMap((body) => [frame(body.length, 0).subarray(0, 5), body]));
+  for (const partsPerPush of [1, 3, 40]) {
+    const reader = newReader();
+    const seen: Uint8Array[] = [];
+    const sink = { onMessage: (message: Uint8Array) => seen.push(message) > 0 };
+    for (let at = 0; at < data.length; at += part) {
+      const end = Math.min(data.length, at + part);
+      if ((at / part) % partsPerPush === 0) reader.push(data, at, end, sink);
+      else reader.hold(data, at, end);
+    }
+    reader.resume(sink);
+    expect(seen.map((message, i) => Buffer.compare(message, messages[i]))).toEqual(messages.map(() => 0));
+    expect(reader.heldBytes).toBe(0);
+  }
+});
+
+test.each([8, 32, 56])("%i frames of an unfinished message allocate little more than their size", (frames) => {
+  const reader = newReader();
+  const data = frame(1 << 20, 1);
+  const allocated = bytesAllocated(() => {
+    for (let i = 0; i < frames; i++) reader.push(data, i * 16_384, (i + 1) * 16_384, { onMessage: () => true });
+  });
+  expect(reader.heldBytes).toBe(frames * 16_384);
+  expect(allocated).toBeLessThanOrEqual(reader.heldBytes + 32_768);
 });
 
 test("only a message that is cut is copied", () => {

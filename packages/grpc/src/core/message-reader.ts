@@ -1,9 +1,10 @@
 /**
  * Cuts a stream's data into gRPC messages. A message that lies whole in the data is handed on as a view of it; others
- * are put together in a buffer that grows with what has really come. Source: gRPC over HTTP/2,
+ * are put together in memory that grows with what has really come. Source: gRPC over HTTP/2,
  * "Length-Prefixed-Message".
  */
 import { type Status, StatusCode } from "../call.js";
+import { BlockList, blockBytes } from "./block-list.js";
 import { readUint32 } from "./protocol.js";
 import { quote } from "./timeout.js";
 
@@ -36,6 +37,11 @@ export class MessageReader {
   #held: Uint8Array | undefined;
   #heldStart = 0;
   #heldEnd = 0;
+  /**
+   * On a server, the bytes of an unfinished large message that follow those in `#held`. The limits on requests count
+   * `heldBytes`, so the memory in use must stay close to it.
+   */
+  #overflow: BlockList | undefined;
   /** The sink wanted no more when it was last given a message. */
   #sinkStopped = false;
 
@@ -45,7 +51,7 @@ export class MessageReader {
 
   /** Bytes held back. */
   get heldBytes(): number {
-    return this.#heldEnd - this.#heldStart;
+    return this.#heldEnd - this.#heldStart + (this.#overflow?.sizeBytes ?? 0);
   }
 
   /**
@@ -151,9 +157,16 @@ export class MessageReader {
   #hold(bytes: Uint8Array, start: number, end: number): void {
     const size = end - start;
     const heldBytes = this.heldBytes;
-    if (this.#held === undefined || this.#held.length - this.#heldEnd < size) {
+    if (this.#held === undefined || this.#overflow !== undefined || this.#held.length - this.#heldEnd < size) {
+      if (this.#config.server && heldBytes >= blockBytes / 2 && size + blockBytes <= this.#missingBytes()) {
+        this.#overflow ??= new BlockList();
+        this.#overflow.append(bytes, start, end);
+        return;
+      }
       const grown = new Uint8Array(this.#capacity(heldBytes + size, bytes, start, end));
       if (this.#held !== undefined) grown.set(this.#held.subarray(this.#heldStart, this.#heldEnd));
+      this.#overflow?.copyTo(grown, this.#heldEnd - this.#heldStart);
+      this.#overflow = undefined;
       this.#held = grown;
       this.#heldStart = 0;
       this.#heldEnd = heldBytes;

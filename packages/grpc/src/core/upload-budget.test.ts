@@ -69,3 +69,11 @@ test("a request that has arrived keeps its room, and a small one needs none", ()
   budget.hold(large, 32_769);
   expect([arrived, small, large].map(({ refuse }) => refuse.mock.calls.length)).toEqual([0, 0, 1]);
 });
+
+test("each byte of a large request is reported once", () => {
+  const parts: number[] = [];
+  budget = new UploadBudget({ now: Date.now, setTimer() {}, defer() {} }, mebibyte, (bytes) => parts.push(bytes));
+  const uploader = { setWaiting: undefined, refuse() {} };
+  for (const bytes of [1000, 50_000, 50_000, 70_000, 40_000, 0]) budget.hold(uploader, bytes);
+  expect(parts).toEqual([50_000, 20_000, 40_000]);
+});

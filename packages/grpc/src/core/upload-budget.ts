@@ -36,6 +36,7 @@ const slowMs = 2000;
 export class UploadBudget {
   readonly #clock: UploadClock;
   readonly #bytesMax: number;
+  readonly #onReceived: ((bytes: number) => void) | undefined;
   /** The one that has been silent longest comes first. */
   readonly #uploads = new Map<Uploader, Upload>();
   readonly #waiting = new Set<Uploader>();
@@ -48,9 +49,11 @@ export class UploadBudget {
   #turnCount = 0;
   #isReviewDue = false;
 
-  constructor(clock: UploadClock, bytesMax: number) {
+  /** `onReceived` is given the size of each new part of a large request. */
+  constructor(clock: UploadClock, bytesMax: number, onReceived?: (bytes: number) => void) {
     this.#clock = clock;
     this.#bytesMax = bytesMax;
+    this.#onReceived = onReceived;
   }
 
   /** Sets how many bytes a request holds. Fewer than before mean that a message has ended. It may refuse any uploader. */
@@ -60,6 +63,7 @@ export class UploadBudget {
     if (bytes < heldBytes) this.#finish(uploader);
     if (bytes <= smallUploadBytesMax) return;
     const upload = this.#uploads.get(uploader) ?? { bytes: 0, sinceMs: this.#clock.now(), hasTurn: false };
+    this.#onReceived?.(bytes - upload.bytes);
     this.#usedBytes += bytes - upload.bytes;
     upload.bytes = bytes;
     this.#arrived.delete(uploader);

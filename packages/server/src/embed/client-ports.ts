@@ -40,6 +40,7 @@ import { readSteps } from "../observability/telemetry/slow-requests.js";
 import { Tracing } from "../observability/telemetry/tracing.js";
 import { nodeBase64Writer } from "../platform/base64.js";
 import { readConsoleFile } from "../platform/console-files.js";
+import { countReceivedBytes } from "../platform/garbage-limit.js";
 import { nodeGzip } from "../platform/gzip.js";
 import { memoryBytes } from "../platform/host.js";
 import type { LineWriter } from "../platform/log/line-writer.js";
@@ -92,7 +93,7 @@ export class ClientPorts {
     this.#config = config;
     this.#ports = ports;
     this.#tls = tls;
-    const pressure = new ClientPressure(env, member.metrics, memoryLimitOf(config));
+    const pressure = new ClientPressure(env, member.metrics, memoryLimitOf(config), countReceivedBytes);
     observePeerLimits(env.network, (limit, address) => pressure.reportPeerLimit(limit, address));
     const audit = auditLines && this.#auditLog(member, auditLines);
     this.#quotas = new Quotas(member);

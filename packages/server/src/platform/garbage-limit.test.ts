@@ -44,6 +44,18 @@ test("near the limit there is one collection for each 8 MiB of growth", () => {
   expect(heap.collections).toBe(10);
 });
 
+test.each([
+  [400, 10],
+  [50, 0],
+])("with %i MiB in use, 80 MiB of requests between two timers cause %i collections", (live, collections) => {
+  const { heap, limit } = limitedHeap({ live });
+  for (let i = 0; i < 80; i++) {
+    heap.garbage++;
+    limit.countReceived(mebibyte);
+  }
+  expect(heap.collections).toBe(collections);
+});
+
 test("a heap whose collection would be a long pause is left to V8", () => {
   const { heap, limit } = limitedHeap({ live: 400, objects: 200 });
   heap.garbage = 50;

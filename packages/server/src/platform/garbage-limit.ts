@@ -23,6 +23,8 @@ const growthBytesMin = 8 * mebibyte;
 const heapBytesMax = 64 * mebibyte;
 /** About the fastest that a member allocates. The further it is from its limit, the less often it checks. */
 const bytesPerMs = mebibyte;
+/** How much of large requests may arrive between two checks. */
+const uncheckedBytesMax = 2 * mebibyte;
 const waitMsMin = 10;
 const waitMsMax = 60_000;
 
@@ -39,14 +41,22 @@ export class GarbageLimit {
   readonly #ceilingBytes: number;
   /** The least that was measured since the last collection. */
   #lowestBytes = Number.POSITIVE_INFINITY;
+  #uncheckedBytes = 0;
 
   constructor(heap: Heap, memoryBytes: number) {
     this.#heap = heap;
     this.#ceilingBytes = memoryBytes - reservedBytes;
   }
 
+  /** Many connections can deliver tens of megabytes in one turn of the event loop, during which no timer runs. */
+  countReceived(bytes: number): void {
+    this.#uncheckedBytes += bytes;
+    if (this.#uncheckedBytes >= uncheckedBytesMax) this.check();
+  }
+
   /** Collects if that is due. Returns the milliseconds until the next check. */
   check(): number {
+    this.#uncheckedBytes = 0;
     let { totalBytes, objectBytes } = this.#heap.measure();
     this.#lowestBytes = Math.min(this.#lowestBytes, totalBytes);
     if (totalBytes + youngBytesMax >= this.#ceilingBytes) this.#heap.stopYoungGrowth();
@@ -63,10 +73,18 @@ export class GarbageLimit {
   }
 }
 
-/** For the rest of the process's life, which it does not prolong. */
+let processLimit: GarbageLimit | undefined;
+
+/** Does nothing in a program that embeds a member, because its heap is that program's to manage. */
+export function countReceivedBytes(bytes: number): void {
+  processLimit?.countReceived(bytes);
+}
+
+/** The limit holds for the rest of the process's life, which it does not prolong. */
 export function limitGarbage(memoryBytes: number): void {
   if (process.versions["bun"] !== undefined) return;
   const limit = new GarbageLimit(v8Heap(), memoryBytes);
+  processLimit = limit;
   const check = (): void => void setTimeout(check, Math.ceil(limit.check())).unref();
   check();
 }

@@ -40,12 +40,17 @@ export class ClientPressure implements PlacesObserver, ResponseBudget {
   readonly #metrics: PressureMetrics;
   readonly #log: LimitLog;
 
-  /** `memoryBytes` is what the member may use. */
-  constructor(env: Pick<Env, "clock" | "logger">, metrics: PressureMetrics, memoryBytes: number) {
+  /** `memoryBytes` is what the member may use. `onReceived` is given the size of each part of a large request. */
+  constructor(
+    env: Pick<Env, "clock" | "logger">,
+    metrics: PressureMetrics,
+    memoryBytes: number,
+    onReceived?: (bytes: number) => void,
+  ) {
     this.#env = env;
     this.#metrics = metrics;
     this.#log = new LimitLog(env, metrics);
-    this.partialMessages = new UploadBudget(env.clock, partialMessageBytesMax(memoryBytes));
+    this.partialMessages = new UploadBudget(env.clock, partialMessageBytesMax(memoryBytes), onReceived);
     const { clock } = env;
     const queue = schedulerOf(clock)?.queues.bulk ?? clock;
     const gateClock: GateClock = {
