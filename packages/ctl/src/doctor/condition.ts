@@ -176,6 +176,9 @@ function checkBackup(all: readonly Measured[], nowMs: number): readonly CheckRes
     const wait = { text: "The first one may still be running. Run this command again in a minute.", commands: [] };
     return [result("backup", "warning", "No backup has succeeded since the members started.", wait)];
   }
+  if (all.some(({ member }) => member.probe.view?.backup !== undefined)) {
+    return [result("backup", "unknown", "The leader takes the continuous backup, and no leader has reported on it.")];
+  }
   return [result("backup", "unknown", "No member reports a backup. Those that other programs take are not seen here.")];
 }
 
