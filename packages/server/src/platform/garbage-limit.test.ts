@@ -45,15 +45,18 @@ test("near the limit there is one collection for each 8 MiB of growth", () => {
 });
 
 test.each([
-  [400, 10],
-  [50, 0],
-])("with %i MiB in use, 80 MiB of requests between two timers cause %i collections", (live, collections) => {
-  const { heap, limit } = limitedHeap({ live });
+  { live: 50, objects: 10, collections: 0 },
+  { live: 400, objects: 10, collections: 10 },
+  { live: 400, objects: 60, collections: 2 },
+])("80 MiB of requests between two timers: %o", ({ live, objects, collections }) => {
+  const { heap, limit } = limitedHeap({ live, objects });
   for (let i = 0; i < 80; i++) {
     heap.garbage++;
     limit.countReceived(mebibyte);
   }
   expect(heap.collections).toBe(collections);
+  limit.check();
+  expect(heap.garbage).toBe(collections > 0 ? 0 : 80);
 });
 
 test("a heap whose collection would be a long pause is left to V8", () => {

@@ -25,6 +25,8 @@ const heapBytesMax = 64 * mebibyte;
 const bytesPerMs = mebibyte;
 /** How much of large requests may arrive between two checks. */
 const uncheckedBytesMax = 2 * mebibyte;
+/** The objects that collections may visit between two timers, because their pauses add up and delay heartbeats. */
+const visitedBytesMax = 2 * heapBytesMax;
 const waitMsMin = 10;
 const waitMsMax = 60_000;
 
@@ -42,6 +44,7 @@ export class GarbageLimit {
   /** The least that was measured since the last collection. */
   #lowestBytes = Number.POSITIVE_INFINITY;
   #uncheckedBytes = 0;
+  #visitedBytes = 0;
 
   constructor(heap: Heap, memoryBytes: number) {
     this.#heap = heap;
@@ -51,21 +54,30 @@ export class GarbageLimit {
   /** Many connections can deliver tens of megabytes in one turn of the event loop, during which no timer runs. */
   countReceived(bytes: number): void {
     this.#uncheckedBytes += bytes;
-    if (this.#uncheckedBytes >= uncheckedBytesMax) this.check();
+    if (this.#uncheckedBytes >= uncheckedBytesMax) this.#collectIfDue();
   }
 
-  /** Collects if that is due. Returns the milliseconds until the next check. */
+  /** The timer calls this. It collects if that is due, and returns the milliseconds until the next check. */
   check(): number {
+    this.#visitedBytes = 0;
+    const totalBytes = this.#collectIfDue();
+    return Math.min(Math.max((this.#dueBytes - totalBytes) / bytesPerMs, waitMsMin), waitMsMax);
+  }
+
+  /** Returns the size of the heap and its buffers afterwards. */
+  #collectIfDue(): number {
     this.#uncheckedBytes = 0;
-    let { totalBytes, objectBytes } = this.#heap.measure();
+    const { totalBytes, objectBytes } = this.#heap.measure();
     this.#lowestBytes = Math.min(this.#lowestBytes, totalBytes);
     if (totalBytes + youngBytesMax >= this.#ceilingBytes) this.#heap.stopYoungGrowth();
-    if (totalBytes >= this.#dueBytes) {
-      if (objectBytes <= heapBytesMax) this.#heap.collect();
-      totalBytes = this.#heap.measure().totalBytes;
-      this.#lowestBytes = totalBytes;
+    if (totalBytes < this.#dueBytes) return totalBytes;
+    if (objectBytes <= heapBytesMax) {
+      this.#visitedBytes += objectBytes;
+      if (this.#visitedBytes > visitedBytesMax) return totalBytes;
+      this.#heap.collect();
     }
-    return Math.min(Math.max((this.#dueBytes - totalBytes) / bytesPerMs, waitMsMin), waitMsMax);
+    this.#lowestBytes = this.#heap.measure().totalBytes;
+    return this.#lowestBytes;
   }
 
   get #dueBytes(): number {
