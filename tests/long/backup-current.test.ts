@@ -275,3 +275,14 @@ test("a member can read the small objects that root has written into its directo
   const full = readdirSync(store).find((name) => name.includes("-full-"));
   expect(["", full, `.current-3-${history}`].map(modeOf)).toEqual([0o700, 0o600, 0o644]);
 });
+
+test("a manual backup that is not current advises a comparison, and then the command that makes it current", async () => {
+  const take = (...flags) => runTool("etcdctl", `--endpoints=${subject.endpoint}`, "backup", store, ...flags);
+  await put("a").then(() => take());
+  await subject.wipe().then(() => subject.start());
+  const { stdout } = await take("--new-history");
+  const commands = stdout.match(/etcdctl backup .*/g).map((line) => line.split(" "));
+  expect(commands.map((words) => words[2])).toEqual(["list", "set-current"]);
+  for (const words of commands) await runTool(...words);
+  expect(await restored()).toEqual(await stateOf(subject.client));
+});

@@ -138,7 +138,7 @@ function reportText(backup: TakenBackup, directory: string): string {
     lines.push(
       `A restore does not take these backups as the current ones. Compare the histories: etcdctl backup list ${shellWord(directory)}`,
       "If a member or --follow is backing this cluster up into another history, that one should be current.",
-      `Otherwise, to choose these backups, run: etcdctl backup set-current ${shellWord(directory)} ${history}`,
+      `Otherwise, if restores should give this cluster's present data instead of another history's, run: etcdctl backup set-current ${shellWord(directory)} ${history}`,
     );
   }
   lines.push(...uncertainties.map(uncertaintyText));

@@ -124,3 +124,13 @@ test.each(["continuous", "scheduled"])("a %s backup is not healthy before its fi
   expect(severityOf("backup", {}, [], { kind })).toBe("warning");
   expect(severityOf("backup", { etcd_ts_backup_last_success_timestamp_seconds: now }, [], { kind })).toBe("ok");
 });
+
+test.each([0, now - 30, now - 2 * day])("a follower's last continuous backup at %i is not the cluster's", (time) => {
+  const follower = member("m1");
+  Object.assign(follower.probe.view, { leader: "0", backup: { kind: "continuous", lagSeconds: 0 } });
+  const metrics = `etcd_ts_backup_last_success_timestamp_seconds ${time}\n`;
+  const context = { state: { members: [follower], alarms: [] }, words: diagnosisWords, revision: 5 };
+  expect(checkMetrics([{ member: follower, metrics, arguments: [] }], context, now * 1000)).toContainEqual(
+    expect.objectContaining({ check: "backup", severity: "unknown", message: expect.stringContaining("no leader") }),
+  );
+});

@@ -161,6 +161,10 @@ function checkBackup(all: readonly Measured[], nowMs: number): readonly CheckRes
     const severity = lag > backupLagSeconds.critical ? "critical" : "warning";
     return [result("backup", severity, `The continuous backup is ${wholeSeconds(lag * 1000)} behind.`, step)];
   }
+  // A follower knows only the backups that it took as the leader.
+  if (!all.some(takesBackups) && all.some(({ member }) => member.probe.view?.backup !== undefined)) {
+    return [result("backup", "unknown", "The leader takes the continuous backup, and no leader has reported on it.")];
+  }
   const lastMs = highest("etcd_ts_backup_last_success_timestamp_seconds") * 1000;
   if (lastMs > 0) {
     const message = `The last backup is ${wholeSeconds(nowMs - lastMs)} old.`;
@@ -175,9 +179,6 @@ function checkBackup(all: readonly Measured[], nowMs: number): readonly CheckRes
   if (all.some(takesBackups)) {
     const wait = { text: "The first one may still be running. Run this command again in a minute.", commands: [] };
     return [result("backup", "warning", "No backup has succeeded since the members started.", wait)];
-  }
-  if (all.some(({ member }) => member.probe.view?.backup !== undefined)) {
-    return [result("backup", "unknown", "The leader takes the continuous backup, and no leader has reported on it.")];
   }
   return [result("backup", "unknown", "No member reports a backup. Those that other programs take are not seen here.")];
 }
