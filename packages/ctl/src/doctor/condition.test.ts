@@ -125,12 +125,17 @@ test.each(["continuous", "scheduled"])("a %s backup is not healthy before its fi
   expect(severityOf("backup", { etcd_ts_backup_last_success_timestamp_seconds: now }, [], { kind })).toBe("ok");
 });
 
-test.each([0, now - 30, now - 2 * day])("a follower's last continuous backup at %i is not the cluster's", (time) => {
+test.each([
+  [0, 0, "unknown", "no leader"],
+  [now - 30, 1, "unknown", "no leader"],
+  [now - 2 * day, 0, "unknown", "no leader"],
+  [0, 6, "warning", "has failed"],
+])("without a leader, a follower's backup at %i and %i failures give %s", (time, failures, severity, text) => {
   const follower = member("m1");
   Object.assign(follower.probe.view, { leader: "0", backup: { kind: "continuous", lagSeconds: 0 } });
-  const metrics = `etcd_ts_backup_last_success_timestamp_seconds ${time}\n`;
+  const metrics = `etcd_ts_backup_last_success_timestamp_seconds ${time}\netcd_ts_backup_failures_total ${failures}\n`;
   const context = { state: { members: [follower], alarms: [] }, words: diagnosisWords, revision: 5 };
   expect(checkMetrics([{ member: follower, metrics, arguments: [] }], context, now * 1000)).toContainEqual(
-    expect.objectContaining({ check: "backup", severity: "unknown", message: expect.stringContaining("no leader") }),
+    expect.objectContaining({ check: "backup", severity, message: expect.stringContaining(text) }),
   );
 });

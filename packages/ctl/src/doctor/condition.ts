@@ -161,19 +161,19 @@ function checkBackup(all: readonly Measured[], nowMs: number): readonly CheckRes
     const severity = lag > backupLagSeconds.critical ? "critical" : "warning";
     return [result("backup", severity, `The continuous backup is ${wholeSeconds(lag * 1000)} behind.`, step)];
   }
+  const lastMs = highest("etcd_ts_backup_last_success_timestamp_seconds") * 1000;
+  if (lastMs === 0 && highest("etcd_ts_backup_failures_total") > 0) {
+    return [result("backup", "warning", "Every backup since the members started has failed.", step)];
+  }
   // A follower knows only the backups that it took as the leader.
   if (!all.some(takesBackups) && all.some(({ member }) => member.probe.view?.backup !== undefined)) {
     return [result("backup", "unknown", "The leader takes the continuous backup, and no leader has reported on it.")];
   }
-  const lastMs = highest("etcd_ts_backup_last_success_timestamp_seconds") * 1000;
   if (lastMs > 0) {
     const message = `The last backup is ${wholeSeconds(nowMs - lastMs)} old.`;
     return [
       nowMs - lastMs > backupAgeMsMax ? result("backup", "warning", message, step) : result("backup", "ok", message),
     ];
-  }
-  if (highest("etcd_ts_backup_failures_total") > 0) {
-    return [result("backup", "warning", "Every backup since the members started has failed.", step)];
   }
   // The lag starts at 0, and a store that hangs causes no failure until its time limit.
   if (all.some(takesBackups)) {
