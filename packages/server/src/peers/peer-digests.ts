@@ -69,6 +69,7 @@ export async function compareDigests(
           method: "GET",
           headers: {
             "x-etcd-cluster-id": hexId(member.clusterId),
+            "x-raft-to": hexId(id),
             ...standingHeaders(member.quarantine.data.standing),
           },
           timeoutMs,

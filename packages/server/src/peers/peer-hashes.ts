@@ -77,6 +77,7 @@ async function askOne(
         headers: {
           "content-type": "application/json",
           "x-etcd-cluster-id": hexId(clusterId),
+          "x-raft-to": hexId(id),
           ...standingHeaders(standing()),
         },
         body: encodeUtf8(revision === 0 ? "{}" : `{"revision":${revision}}`),

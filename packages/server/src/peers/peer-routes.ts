@@ -81,10 +81,10 @@ export class PeerRoutes {
         this.#leases(request, path);
         return true;
       case digestPath:
-        this.#get(request, () => serveDigest(this.#member, request));
+        this.#vote(request, () => serveDigest(this.#member, request));
         return true;
       case "/members/hashkv":
-        this.#get(request, () => this.#hashKv(request));
+        this.#vote(request, () => this.#hashKv(request));
         return true;
       default:
         if (!path.startsWith(promotePrefix)) return false;
@@ -100,6 +100,16 @@ export class PeerRoutes {
   #get(request: ServedRequest, response: () => void): void {
     if (request.method === "GET") response();
     else request.respond(405, { ...plain, allow: "GET" }, "Method Not Allowed\n");
+  }
+
+  /**
+   * A member must not vote for another whose address it has. The cluster ID does not prevent that, because a forced copy
+   * keeps it. Go etcd and earlier releases do not say which member they ask.
+   */
+  #vote(request: ServedRequest, response: () => void): void {
+    const to = request.headers["x-raft-to"];
+    if (to === undefined || to === hexId(this.#member.memberId)) this.#get(request, response);
+    else request.respond(412, { ...plain, ...closing }, "to field mismatch\n");
   }
 
   #clusterHeader(): Record<string, string> {
