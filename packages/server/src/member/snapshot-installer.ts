@@ -132,6 +132,8 @@ export class SnapshotInstaller {
   async receive(body: AsyncIterable<Uint8Array>, message: Omit<ReceivedMessage, "rows">): Promise<void> {
     const { clock, counts } = this.#ports;
     if (this.#installingCopy) throw new SnapshotRefusedError("a copy of the database is being installed");
+    // Raft takes no other snapshot until the state is loaded, which is long after the switch of the databases.
+    if (this.#installing) throw new SnapshotRefusedError("another snapshot is being installed");
     const startedAt = clock.now();
     this.#receiving++;
     try {

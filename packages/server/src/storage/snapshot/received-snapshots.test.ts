@@ -231,6 +231,20 @@ test("a received database that raft does not want is removed", async () => {
   expect(readdirSync(target)).toEqual([]);
 });
 
+test("an offer that fails leaves room for the next snapshot", async () => {
+  const image = await imageOf(source);
+  const target = `${root}/member`;
+  mkdirSync(target);
+  const received = new ReceivedSnapshots(env, target);
+  const failing = () => {
+    throw new Error("not now");
+  };
+  await expect(received.receive(once(image), message(10, failing))).rejects.toThrow("not now");
+  expect(readdirSync(target)).toEqual([]);
+  await received.receive(once(image), message(10, wanted));
+  expect(received.isWaiting).toBe(true);
+});
+
 test("while raft's word for one is carried out, no other is received", async () => {
   const image = await imageOf(source);
   const target = `${root}/member`;

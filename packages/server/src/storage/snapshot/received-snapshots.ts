@@ -123,16 +123,16 @@ export class ReceivedSnapshots {
       if (this.isWaiting) throw new SnapshotRefusedError("another snapshot is being installed");
       const received = { directory: await this.#save(reception, body, index, rows), index, rows };
       const startedAt = this.#env.clock.now();
+      let isAccepted = false;
       try {
         await recordState?.(received.directory);
         await keepReceived(this.#env.disk, this.#member, received);
-      } catch (error) {
-        await this.#forget(received);
-        throw error;
+        this.onKept(this.#env.clock.now() - startedAt);
+        this.#received = received;
+        isAccepted = offer();
+      } finally {
+        if (!isAccepted) await this.#forget(received);
       }
-      this.onKept(this.#env.clock.now() - startedAt);
-      this.#received = received;
-      if (!offer()) await this.#forget(received);
     } finally {
       if (this.#reception === reception) this.#reception = undefined;
       claim.release();
