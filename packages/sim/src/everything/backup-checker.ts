@@ -6,8 +6,9 @@
 
 import { emptyBytes } from "@etcd-ts/api";
 import type { FoundRestorePoint, HistoryReport, Repository, RestoreChoice } from "@etcd-ts/backup";
-import type { Member } from "@etcd-ts/server/internal";
+import type { Env, Member } from "@etcd-ts/server/internal";
 import type { SimRandom } from "../random.js";
+import { BackupOverlaps } from "./backup-overlaps.js";
 import { Bucket, bucketUrl, isFullBackup } from "./bucket.js";
 import { canaryKey } from "./canary.js";
 import { deadlines } from "./guarantees.js";
@@ -40,20 +41,22 @@ export class BackupChecker {
   chosenRevision: number | undefined;
   /** The history that the last leader has reported as not current. The operator knows it from doctor. */
   unusedHistory: string | undefined;
-  /** A manual backup has started before the bucket had a full backup, so it may have overlapped the leader's first. */
-  hasEarlyManualBackup = false;
+  readonly overlaps: BackupOverlaps = new BackupOverlaps();
   /** How many states were restored and compared. */
   restores = 0;
   readonly #site: Site;
   readonly #samples: Sample[] = [];
   /** By history: the clusters that never had one of its states. */
   readonly #strangers = new Map<string, Set<Timeline>>();
+  readonly #manualWriters = new WeakSet<Env>();
   #isEncrypted = false;
 
   constructor(site: Site) {
     this.#site = site;
     this.bucket = new Bucket({
+      uploading: (name, writer) => this.overlaps.uploading(name, this.#manualWriters.has(writer), site.world.now),
       stored: (name) => {
+        this.overlaps.stored(name, site.world.now);
         site.note(`the bucket gets ${name}`);
         if (this.#isEncrypted && !name.endsWith(".age") && /\.[dp]b\b/.test(name))
           site.report(`${name} is in clear, in an encrypted store`);
@@ -64,8 +67,8 @@ export class BackupChecker {
     });
   }
 
-  noteManualBackup(): void {
-    this.hasEarlyManualBackup ||= ![...this.bucket.objects.keys()].some(isFullBackup);
+  noteManualBackup(writer: Env): void {
+    this.#manualWriters.add(writer);
   }
 
   /** To be called several times a second. */
@@ -200,7 +203,7 @@ export class BackupChecker {
     if (shipped.length === 0 || history === undefined || others.length > 0 || timelines.length > 1) return;
     for (let i = 0; i < 3; i++) {
       const sample = random.pick(shipped);
-      if (!this.#isOfLastingSetting(sample)) continue;
+      if (!this.#isOfNotedSetting(sample)) continue;
       const { wallMs } = sample;
       const point = await this.#restore(backup, repository, undefined, { time: new Date(wallMs) });
       const shownAtMs = Math.max(
@@ -216,15 +219,15 @@ export class BackupChecker {
     }
   }
 
-  /** A clock that steps again before the process has run for a second may leave no time in the backups. */
-  #isOfLastingSetting({ member, atMs, wallMs }: Sample): boolean {
-    const same = this.#samples.filter(
-      (each) =>
-        each.member === member &&
-        !each.isPaused &&
-        Math.abs(each.wallMs - wallMs - (each.atMs - atMs)) < timeToleranceMs,
-    );
-    return (same.at(-1)?.atMs ?? atMs) - (same[0]?.atMs ?? atMs) >= 1000;
+  /**
+   * A member notes the time within a second of its start or of a change. A setting of the clock under which the process has
+   * not run for that second may leave no time in the backups.
+   */
+  #isOfNotedSetting({ member, atMs, wallMs }: Sample): boolean {
+    const own = this.#samples.filter((each) => each.member === member && !each.isPaused);
+    const isSame = (each: Sample): boolean => Math.abs(each.wallMs - wallMs - (each.atMs - atMs)) < timeToleranceMs;
+    const due = own.find((each, i) => isSame(each) && each.revision !== own[i - 1]?.revision);
+    return due !== undefined && own.some((each) => isSame(each) && each.atMs - due.atMs >= 1000);
   }
 
   /** Compares what is restored with the model. Returns the words of a refusal. */

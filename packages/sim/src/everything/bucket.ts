@@ -7,6 +7,7 @@ import type { Load } from "./loader.js";
 export const bucketUrl = "s3://backups";
 
 export interface BucketEvents {
+  uploading?(name: string, writer: Env): void;
   stored(name: string, facts: { readonly isNew: boolean }): void;
   removed(name: string): void;
 }
@@ -44,7 +45,8 @@ export class Bucket {
   }
 
   /** The module `s3-store` of a process. */
-  module({ clock, random }: Env, load: () => Load, isReachable: () => boolean = () => true): object {
+  module(env: Env, load: () => Load, isReachable: () => boolean = () => true): object {
+    const { clock, random } = env;
     const request = async <T>(signal: Parameters<ObjectStore["list"]>[0], effect: () => T): Promise<T> => {
       await new Promise<void>((resolve) =>
         clock.setTimer(random.integer(this.fault === "is slow" ? 3000 : 20), resolve),
@@ -69,6 +71,7 @@ export class Bucket {
         yield bytes;
       },
       put: async (name, content, signal) => {
+        this.#events?.uploading?.(name, env);
         const pieces: Uint8Array[] = [];
         for await (const piece of content) pieces.push(Uint8Array.from(piece));
         const bytes = Buffer.concat(pieces);

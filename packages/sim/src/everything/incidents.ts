@@ -122,8 +122,9 @@ export const incidents: Readonly<Record<IncidentKind, Incident>> = {
   /** It may fail or be refused. What it does to the store is checked there. */
   async "manual-backup"({ site, random }) {
     const encrypts = site.has("encryption") && random.chance(0.7);
-    site.backups.noteManualBackup();
-    await site.tool().etcdctl([
+    const tool = site.tool();
+    site.backups.noteManualBackup(tool.env);
+    await tool.etcdctl([
       ...[endpointsFlag([random.pick(site.present)]), "--command-timeout=5s", "backup", bucketUrl],
       ...(random.chance(0.6) ? ["--full"] : []),
       // Only a store that is encrypted already can know that it should be.

@@ -1,0 +1,43 @@
+/** Finds the histories that a manual backup and a leader have begun in overlapping uploads, so that neither saw the other's. */
+
+import { isFullBackup } from "./bucket.js";
+
+/** It lasts from the request for a history's first object until the bucket has its first full backup. */
+interface FirstUpload {
+  readonly isManual: boolean;
+  readonly startMs: number;
+  endMs: number | undefined;
+}
+
+export class BackupOverlaps {
+  readonly #byHistory = new Map<string, FirstUpload>();
+
+  uploading(name: string, isManual: boolean, nowMs: number): void {
+    const history = historyOf(name);
+    if (history !== undefined && !this.#byHistory.has(history))
+      this.#byHistory.set(history, { isManual, startMs: nowMs, endMs: undefined });
+  }
+
+  stored(name: string, nowMs: number): void {
+    const upload = this.#byHistory.get(historyOf(name) ?? "");
+    if (upload !== undefined && isFullBackup(name)) upload.endMs ??= nowMs;
+  }
+
+  has(history: string): boolean {
+    const own = this.#byHistory.get(history);
+    if (own === undefined) return false;
+    return [...this.#byHistory.values()].some(
+      (other) => other.isManual !== own.isManual && startsBeforeEnd(own, other) && startsBeforeEnd(other, own),
+    );
+  }
+}
+
+/** An upload that has stored no backup has begun no history. */
+function startsBeforeEnd({ startMs }: FirstUpload, { endMs }: FirstUpload): boolean {
+  return endMs !== undefined && startMs <= endMs;
+}
+
+/** A history begins with the note of its origin, or with a full backup. */
+function historyOf(name: string): string | undefined {
+  return /[.-]([0-9a-f]{8})-(?:origin|\d+-full)-/.exec(name)?.[1];
+}
