@@ -77,7 +77,8 @@ export async function compareDigests(
           responseBytesMax: 4096,
         })
         .catch(() => undefined);
-      if (response === undefined) continue;
+      // Status 412 means that another member has this URL.
+      if (response === undefined || response.status === 412) continue;
       const standing = standingIn(response.headers);
       if (standing?.state === "damaged") return { opinion: "damaged", standing };
       if (response.status !== 200) return response.status === statusOf.none ? "other" : "unknown";

@@ -5,7 +5,7 @@ import { PeerRoutes } from "./peer-routes.js";
 import { FakeRequest } from "./testing/fake-network.js";
 
 const standing = { state: "confirmed", sharesVoteWith: [] };
-const peer = { id: 0xabn, peerUrls: ["http://peer"] };
+const peer = { id: 0xabn, peerUrls: ["http://first", "http://second"] };
 const memberOf = (memberId) => ({
   ...{ memberId, clusterId: 1n, leader: 0n, onLeaderChange() {} },
   clock: { now: () => 0, setTimer: () => ({ cancel() {} }) },
@@ -18,14 +18,16 @@ const memberOf = (memberId) => ({
 });
 
 test.each([
-  ["the member that is asked votes", peer.id, {}, 1],
-  ["another member at its address does not vote", 0xcdn, {}, 0],
-  ["a request that names no member gets a vote", peer.id, { "x-raft-to": undefined }, 1],
-])("%s", async (_name, responderId, changedHeaders, votes) => {
-  const routes = new PeerRoutes(memberOf(responderId), {}, 1000);
+  ["the member that is asked votes", { first: peer.id }, {}, 1],
+  ["another member at its address does not vote", { first: 0xcdn }, {}, 0],
+  ["the member votes at its next URL", { first: 0xcdn, second: peer.id }, {}, 1],
+  ["a request that names no member gets a vote", { first: peer.id }, { "x-raft-to": undefined }, 1],
+])("%s", async (_name, responders, changedHeaders, votes) => {
   const post = async ({ url, method, headers, body }) => {
-    const request = new FakeRequest(method, url.replace("http://peer", ""), { ...headers, ...changedHeaders }, body);
-    routes.handle(request);
+    const { host, origin } = new URL(url);
+    if (!(host in responders)) throw new Error("connection refused");
+    const request = new FakeRequest(method, url.replace(origin, ""), { ...headers, ...changedHeaders }, body);
+    new PeerRoutes(memberOf(responders[host]), {}, 1000).handle(request);
     const response = await request.response;
     return { ...response, body: Buffer.from(response.body) };
   };
