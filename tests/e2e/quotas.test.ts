@@ -168,6 +168,8 @@ test("a user gets a burst of one second, then its requests per second, and can a
   );
   await expect.poll(() => alice.kv.get("/a/r"), patience).toMatchObject({ count: 0 });
   await root.quota.delete("calls");
+  // Rules are read in the background, and the next test must not meet this one.
+  await expect.poll(() => quota("calls"), patience).toBeUndefined();
 });
 
 test("top names a watcher whose client does not read, and not one that keeps up", async () => {
