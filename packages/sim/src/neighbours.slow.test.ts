@@ -394,3 +394,19 @@ test.each([true, false])(
     }
   },
 );
+
+test("a neighbour that DNS gives for the leader does not say whether a lease exists", async () => {
+  const [scenario, ...nodes] = await production();
+  const [leader, follower] = [true, false].map((leads) => nodes.find(({ member }) => member.isLeader === leads));
+  const copy = await forcedCopy(scenario, follower, "x1");
+  const direct = ({ machine }) =>
+    scenario.cluster.fabric.resolve({ at: follower.machine.host, name: leader.machine.host, to: machine.host });
+  const results = [];
+  direct(copy);
+  follower.member.leases.renew(7n, (result) => results.push(result));
+  await scenario.run(1000);
+  expect(results).toEqual([]);
+  direct(leader);
+  await scenario.run(1000);
+  expect(results).toEqual([{ refusal: "leaseNotFound" }]);
+});

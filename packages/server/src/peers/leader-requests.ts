@@ -15,6 +15,8 @@ export interface LeaderLookup {
   readonly requestTimeoutMs: number;
   /** Peer URLs of the leader; empty while none is known. */
   leaderUrls(): readonly string[];
+  /** Headers that name the leader and its cluster, so that another member at its address refuses the request. */
+  leaderHeaders(): Readonly<Record<string, string>>;
   /** Calls the listener when the known leader changes; returns a function that ends that. */
   onLeaderChange?(listener: () => void): (() => void) | undefined;
 }
@@ -40,13 +42,14 @@ export async function askLeader<Result>(
   const deadline = clock.now() + lookup.requestTimeoutMs;
   for (;;) {
     const urls = lookup.leaderUrls();
+    const headers = { ...request.headers, ...lookup.leaderHeaders() };
     for (const url of urls) {
       const timeoutMs = Math.max(1, deadline - clock.now());
       const posted = network
         .post({
           url: `${url}${request.path}`,
           method: "POST",
-          headers: request.headers,
+          headers,
           body: request.body,
           timeoutMs,
           responseBytesMax,

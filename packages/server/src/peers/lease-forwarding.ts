@@ -16,22 +16,18 @@ import type { Refusal } from "../refusal.js";
 import { askLeader, type LeaderLookup } from "./leader-requests.js";
 
 const protobuf = { "content-type": "application/protobuf" };
-const renewPauseMs = 50;
+const pauseMs = 50;
 
 export function forwardLeases(lookup: LeaderLookup): LeaseForwarding {
   return {
     renew(id, done) {
       const body = messageBytes(lease.leaseKeepAlive.request, { id });
-      askLeader<RenewOutcome>(
-        lookup,
-        { path: "/leases", headers: protobuf, body, pauseMs: renewPauseMs },
-        (response) => {
-          if (response.status === 404) return { refusal: "leaseNotFound" };
-          if (response.status !== 200) return undefined;
-          const decoded = decodeLeaseKeepAliveResponse(response.body);
-          return decoded.id === id ? { ttl: decoded.ttl } : undefined;
-        },
-      ).then(done, (refusal: Refusal) => done({ refusal }));
+      askLeader<RenewOutcome>(lookup, { path: "/leases", headers: protobuf, body, pauseMs }, (response) => {
+        if (response.status === 404) return { refusal: "leaseNotFound" };
+        if (response.status !== 200) return undefined;
+        const decoded = decodeLeaseKeepAliveResponse(response.body);
+        return decoded.id === id ? { ttl: decoded.ttl } : undefined;
+      }).then(done, (refusal: Refusal) => done({ refusal }));
     },
 
     timeToLive(id, keys, done) {
@@ -39,7 +35,7 @@ export function forwardLeases(lookup: LeaderLookup): LeaseForwarding {
       const body = messageBytes({ size: sizeLeaseInternalRequest, encode: encodeLeaseInternalRequest }, request);
       askLeader<TimeToLiveOutcome>(
         lookup,
-        { path: "/leases/internal", headers: protobuf, body, pauseMs: 0 },
+        { path: "/leases/internal", headers: protobuf, body, pauseMs },
         (response) => {
           if (response.status === 404) return { refusal: "leaseNotFound" };
           if (response.status !== 200) return undefined;

@@ -115,6 +115,10 @@ export class PeerNetwork implements PeerTransport {
         const member = this.#member;
         return member?.membership.member(member.leader)?.peerUrls ?? [];
       },
+      leaderHeaders: () => {
+        const { clusterId = 0n, leader = 0n } = this.#member ?? {};
+        return { "x-etcd-cluster-id": hexId(clusterId), "x-raft-to": hexId(leader) };
+      },
     };
     this.leases = forwardLeases(this.#lookup);
   }

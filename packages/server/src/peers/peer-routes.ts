@@ -78,17 +78,17 @@ export class PeerRoutes {
         return true;
       case "/leases":
       case "/leases/internal":
-        this.#leases(request, path);
+        this.#ifAddressed(request, () => this.#leases(request, path));
         return true;
       case digestPath:
-        this.#vote(request, () => serveDigest(this.#member, request));
+        this.#get(request, () => this.#ifAddressed(request, () => serveDigest(this.#member, request)));
         return true;
       case "/members/hashkv":
-        this.#vote(request, () => this.#hashKv(request));
+        this.#get(request, () => this.#ifAddressed(request, () => this.#hashKv(request)));
         return true;
       default:
         if (!path.startsWith(promotePrefix)) return false;
-        this.#promote(request, path.slice(promotePrefix.length));
+        this.#ifAddressed(request, () => this.#promote(request, path.slice(promotePrefix.length)));
         return true;
     }
   }
@@ -103,13 +103,15 @@ export class PeerRoutes {
   }
 
   /**
-   * A member must not vote for another whose address it has. The cluster ID does not prevent that, because a forced copy
-   * keeps it. Go etcd and earlier releases do not say which member they ask.
+   * A member must not respond for another whose address it has. The cluster ID alone does not prevent that, because a
+   * forced copy keeps it. Go etcd and earlier releases may leave either header out.
    */
-  #vote(request: ServedRequest, response: () => void): void {
-    const to = request.headers["x-raft-to"];
-    if (to === undefined || to === hexId(this.#member.memberId)) this.#get(request, response);
-    else request.respond(412, { ...plain, ...closing }, "to field mismatch\n");
+  #ifAddressed(request: ServedRequest, response: () => void): void {
+    const differs = (header: string, id: bigint): boolean => !["", hexId(id)].includes(request.headers[header] ?? "");
+    const refuse = (reason: string): void => request.respond(412, { ...plain, ...closing }, reason);
+    if (differs("x-raft-to", this.#member.memberId)) refuse("to field mismatch\n");
+    else if (differs("x-etcd-cluster-id", this.#member.clusterId)) refuse("cluster ID mismatch\n");
+    else response();
   }
 
   #clusterHeader(): Record<string, string> {
@@ -153,10 +155,6 @@ export class PeerRoutes {
   }
 
   #hashKv(request: ServedRequest): void {
-    const clusterId = request.headers["x-etcd-cluster-id"] ?? "";
-    if (clusterId !== "" && clusterId !== hexId(this.#member.clusterId)) {
-      return request.respond(412, plain, "cluster ID mismatch\n");
-    }
     const { quarantine } = this.#member;
     const { replacements } = quarantine.data;
     const standing = (): Readonly<Record<string, string>> => standingHeaders(quarantine.data.standing);

@@ -15,8 +15,9 @@ export async function forwardPromotion(lookup: LeaderLookup, { id, token }: Prom
       if (status === 200) return { members: parseMembers(body) ?? [] };
       if (status === 404) return { refusal: "memberNotFound" };
       if (status !== 412) return undefined;
-      const isReady = !String.fromCharCode(...body.subarray(0, 256)).includes("in sync with leader");
-      return { refusal: isReady ? "memberNotLearner" : "learnerNotReady" };
+      const reason = String.fromCharCode(...body.subarray(0, 256));
+      if (reason.includes("in sync with leader")) return { refusal: "learnerNotReady" };
+      return reason.includes("can only promote a learner member") ? { refusal: "memberNotLearner" } : undefined;
     });
   } catch (error) {
     return { refusal: error as Refusal };
