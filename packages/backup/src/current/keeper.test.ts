@@ -232,3 +232,16 @@ test("a restore does not prefer a single backup to a leader that began at the sa
   expect(await next.settle()).toBe("undecided");
   await refuses();
 });
+
+test.each([
+  ["the previous leader's last shipment", () => {}, "current", b],
+  ["a predecessor that stays alive", () => production.showLife(), "not-current", a],
+])("a successor finds %s only after an outage of the store", async (_, goOn, verdict, history) => {
+  const successor = await begin(b, "proof", a);
+  await run(2, successor);
+  addFile(a, 10);
+  vi.advanceTimersByTime(60_000);
+  expect(await run(2, successor)).toEqual(["waiting"]);
+  await goOn();
+  expect([await run(22, successor), await restored()]).toEqual([[verdict], history]);
+});

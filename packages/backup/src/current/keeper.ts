@@ -44,6 +44,8 @@ export class HistoryKeeper {
   readonly #startedAt = performance.now();
   /** The predecessors as they were last seen, the current one first. */
   #marks: CurrentRecord["replaced"] = [];
+  /** When the review that read the marks began. Life that the next one finds may be this old. */
+  #markedAt = this.#startedAt;
   #silentMs = 0;
   /** It is undefined unless the last review has watched the predecessors, and nothing has failed since. */
   #watchedAt: number | undefined;
@@ -86,7 +88,7 @@ export class HistoryKeeper {
     try {
       let standing = await readStanding(this.#repository, signal);
       const pauseMs = Math.max(reviewIntervalMs, (performance.now() - startedAt) / reviewShareMax);
-      if (await this.#act(standing)) standing = await readStanding(this.#repository, signal);
+      if (await this.#act(standing, startedAt)) standing = await readStanding(this.#repository, signal);
       const verdict = verdictOn(standing, history);
       if (verdict !== "waiting") this.#watchedAt = undefined;
       // The pause is limited, because the listing may have been slow only for an outage.
@@ -114,7 +116,7 @@ export class HistoryKeeper {
   }
 
   /** Returns whether it has changed the standing. */
-  async #act(standing: Standing): Promise<boolean> {
+  async #act(standing: Standing, listedAt: number): Promise<boolean> {
     const { history: id, signal } = this.#options;
     const { histories, records, record, current } = standing;
     const own = histories.find((history) => history.id === id);
@@ -127,7 +129,7 @@ export class HistoryKeeper {
     else if (histories.length === 1 && (record === undefined || (own !== current && isNewcomer(standing, own)))) {
       // The record is damaged, or is all that was left in an emptied store.
       await takeOver(this.#repository, standing, own, [], signal);
-    } else return own === current ? this.#setNewcomersAside(standing) : this.#watch(standing, own);
+    } else return own === current ? this.#setNewcomersAside(standing) : this.#watch(standing, own, listedAt);
     return true;
   }
 
@@ -145,7 +147,7 @@ export class HistoryKeeper {
     return true;
   }
 
-  async #watch(standing: Standing, own: History): Promise<boolean> {
+  async #watch(standing: Standing, own: History, listedAt: number): Promise<boolean> {
     const { store } = this.#repository;
     const { isRepeated, signal } = this.#options;
     const predecessors = lineOf(standing, own.id).slice(1).reverse();
@@ -157,7 +159,7 @@ export class HistoryKeeper {
     const isAlive = marks.some((mark) => this.#marks.some((seen) => seen.id === mark.id && hasShownLife(seen, mark)));
     const now = performance.now();
     const hasLostProof = (standing.origins.get(own.id)?.cause ?? "proof") === "proof";
-    if (isAlive && !(isRepeated && hasLostProof && now - this.#startedAt < handoverMs)) {
+    if (isAlive && !(isRepeated && hasLostProof && this.#markedAt - this.#startedAt < handoverMs)) {
       await setAside(store, own.id, signal);
       return true;
     }
@@ -166,6 +168,7 @@ export class HistoryKeeper {
     this.#silentMs = isAlive || this.#watchedAt === undefined ? 0 : this.#silentMs + watchedMs;
     this.#watchedAt = now;
     this.#marks = marks;
+    this.#markedAt = listedAt;
     const isTimer = !isRepeated && hasLostProof && (await this.#haveOnlyTimers(predecessors, own));
     if (verdictOn(standing, own.id) !== "waiting" || (this.#silentMs < silenceMs && !isTimer)) return false;
     await takeOver(this.#repository, standing, own, marks, signal);
