@@ -11,6 +11,7 @@ import type { SimRandom } from "../random.js";
 import { BackupOverlaps } from "./backup-overlaps.js";
 import { Bucket, bucketUrl, isFullBackup } from "./bucket.js";
 import { canaryKey } from "./canary.js";
+import { CompactedEvidence } from "./compacted-evidence.js";
 import { deadlines } from "./guarantees.js";
 import type { Entries } from "./loader.js";
 import { ageKey } from "./node-host.js";
@@ -42,6 +43,7 @@ export class BackupChecker {
   /** The history that the last leader has reported as not current. The operator knows it from doctor. */
   unusedHistory: string | undefined;
   readonly overlaps: BackupOverlaps = new BackupOverlaps();
+  readonly compactedEvidence: CompactedEvidence = new CompactedEvidence();
   /** How many states were restored and compared. */
   restores = 0;
   readonly #site: Site;
@@ -57,6 +59,7 @@ export class BackupChecker {
       uploading: (name, writer) => this.overlaps.uploading(name, this.#manualWriters.has(writer), site.world.now),
       stored: (name) => {
         this.overlaps.stored(name, site.world.now);
+        this.compactedEvidence.stored(name, site.timeline?.model);
         site.note(`the bucket gets ${name}`);
         if (this.#isEncrypted && !name.endsWith(".age") && /\.[dp]b\b/.test(name))
           site.report(`${name} is in clear, in an encrypted store`);

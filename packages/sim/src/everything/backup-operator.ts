@@ -21,9 +21,11 @@ export async function settleBackups(site: Site, diagnose: () => Promise<unknown>
     await backups.awaitCaughtUp();
     const { obstacle } = cluster.leader?.member?.metrics.backupState ?? {};
     if (obstacle === undefined) return;
-    const hasOverlapped = obstacle.kind === "undecided" && backups.overlaps.has(obstacle.history);
+    const isExpected =
+      obstacle.kind === "undecided" &&
+      (backups.overlaps.has(obstacle.history) || backups.compactedEvidence.has(obstacle.history));
     // A leader may have backed up a wrong value before it was outvoted. The right data then contradict that history.
-    if (site.timelines.length === 1 && !site.canary.wasFlipped && !hasOverlapped)
+    if (site.timelines.length === 1 && !site.canary.wasFlipped && !isExpected)
       return site.report(`the only cluster's history is ${obstacle.kind}`);
     const advice = JSON.stringify(await diagnose());
     const [, history] = /backup set-current \S+ ([0-9a-f]{8})/.exec(advice) ?? [];
