@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { reportMisdirected } from "./leader-requests.js";
 import { forwardLeases } from "./lease-forwarding.js";
 import { PeerRoutes } from "./peer-routes.js";
 import { forwardPromotion } from "./promotion-forwarding.js";
@@ -34,7 +35,10 @@ test.each([
     const response = await request.response;
     return { ...response, body: Buffer.from(response.body) };
   };
+  const logged = [];
+  const logger = { log: (_level, _message, { url }) => logged.push(url) };
   const lookup = {
+    misdirected: reportMisdirected({ clock, logger }),
     ...{ clock, network: { post }, requestTimeoutMs: 0 },
     leaderUrls: () => ["http://first", "http://second"],
     leaderHeaders: () => leaderHeaders,
@@ -43,4 +47,5 @@ test.each([
   const found = await new Promise((done) => forwardLeases(lookup).timeToLive(7n, false, done));
   const promoted = await forwardPromotion(lookup, { id: 9n });
   expect([renewed.ttl, found.ttl, promoted.refusal]).toEqual(expected);
+  expect(logged).toEqual(expected === first ? [] : ["http://first"]);
 });

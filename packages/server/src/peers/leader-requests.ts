@@ -1,13 +1,14 @@
 /** Requests that only the leader can serve, sent to its peer port. */
 
 import { DecodeError } from "@etcd-ts/api";
-import type { Clock, Network, PostResponse } from "../env.js";
+import type { Clock, Env, Network, PostResponse } from "../env.js";
 import type { Refusal } from "../refusal.js";
 
 /** The response may list all keys of a lease. Source: etcd leasehttp. */
 const responseBytesMax = 100 * 1024 * 1024;
-/** How often a request that waits for an election looks whether there is a leader. */
-const leaderPollMs = 50;
+/** The pause between two rounds, also while there is no leader. */
+const pauseMs = 50;
+const reportIntervalMs = 10_000;
 
 export interface LeaderLookup {
   readonly clock: Clock;
@@ -17,6 +18,8 @@ export interface LeaderLookup {
   leaderUrls(): readonly string[];
   /** Headers that name the leader and its cluster, so that another member at its address refuses the request. */
   leaderHeaders(): Readonly<Record<string, string>>;
+  /** Called for each such refusal. */
+  misdirected?(url: string): void;
   /** Calls the listener when the known leader changes; returns a function that ends that. */
   onLeaderChange?(listener: () => void): (() => void) | undefined;
 }
@@ -25,8 +28,6 @@ export interface LeaderRequest {
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
-  /** Between two rounds. */
-  readonly pauseMs: number;
 }
 
 /** The final result, or undefined to try the next URL. */
@@ -58,11 +59,21 @@ export async function askLeader<Result>(
       const response = await unlessReplaced(lookup, url, posted);
       const result = response === undefined ? undefined : judged(response, judge);
       if (result !== undefined) return result;
+      if (response?.status === 412) lookup.misdirected?.(url);
     }
-    const pauseMs = urls.length === 0 ? leaderPollMs : Math.max(request.pauseMs, 1);
     if (clock.now() + pauseMs >= deadline) throw (urls.length === 0 ? "noLeader" : "timeout") satisfies Refusal;
     await new Promise<void>((resolve) => void clock.setTimer(pauseMs, resolve));
   }
+}
+
+/** Returns a `misdirected` that logs at a limited rate. */
+export function reportMisdirected({ clock, logger }: Pick<Env, "clock" | "logger">): (url: string) => void {
+  let dueMs = Number.NEGATIVE_INFINITY;
+  return (url) => {
+    if (clock.now() < dueMs) return;
+    dueMs = clock.now() + reportIntervalMs;
+    logger.log("warn", "another member responds at the leader's peer URL; check DNS and proxies", { url });
+  };
 }
 
 /** A frozen leader never responds, so the wait ends with undefined when another member leads. */

@@ -16,13 +16,12 @@ import type { Refusal } from "../refusal.js";
 import { askLeader, type LeaderLookup } from "./leader-requests.js";
 
 const protobuf = { "content-type": "application/protobuf" };
-const pauseMs = 50;
 
 export function forwardLeases(lookup: LeaderLookup): LeaseForwarding {
   return {
     renew(id, done) {
       const body = messageBytes(lease.leaseKeepAlive.request, { id });
-      askLeader<RenewOutcome>(lookup, { path: "/leases", headers: protobuf, body, pauseMs }, (response) => {
+      askLeader<RenewOutcome>(lookup, { path: "/leases", headers: protobuf, body }, (response) => {
         if (response.status === 404) return { refusal: "leaseNotFound" };
         if (response.status !== 200) return undefined;
         const decoded = decodeLeaseKeepAliveResponse(response.body);
@@ -33,21 +32,17 @@ export function forwardLeases(lookup: LeaderLookup): LeaseForwarding {
     timeToLive(id, keys, done) {
       const request = { leaseTimeToLiveRequest: { id, keys } };
       const body = messageBytes({ size: sizeLeaseInternalRequest, encode: encodeLeaseInternalRequest }, request);
-      askLeader<TimeToLiveOutcome>(
-        lookup,
-        { path: "/leases/internal", headers: protobuf, body, pauseMs },
-        (response) => {
-          if (response.status === 404) return { refusal: "leaseNotFound" };
-          if (response.status !== 200) return undefined;
-          const decoded = decodeLeaseInternalResponse(response.body).leaseTimeToLiveResponse;
-          if (decoded === undefined || decoded.id !== id) return undefined;
-          return {
-            ttl: decoded.ttl,
-            grantedTtl: decoded.grantedTtl,
-            keys: decoded.keys.map((key) => latin1FromBytes(key)),
-          };
-        },
-      ).then(done, (refusal: Refusal) => done({ refusal }));
+      askLeader<TimeToLiveOutcome>(lookup, { path: "/leases/internal", headers: protobuf, body }, (response) => {
+        if (response.status === 404) return { refusal: "leaseNotFound" };
+        if (response.status !== 200) return undefined;
+        const decoded = decodeLeaseInternalResponse(response.body).leaseTimeToLiveResponse;
+        if (decoded === undefined || decoded.id !== id) return undefined;
+        return {
+          ttl: decoded.ttl,
+          grantedTtl: decoded.grantedTtl,
+          keys: decoded.keys.map((key) => latin1FromBytes(key)),
+        };
+      }).then(done, (refusal: Refusal) => done({ refusal }));
     },
   };
 }

@@ -12,7 +12,7 @@ import type { PeerTransport, Promoted, Promotion } from "../member/member-parts.
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { serverVersion } from "../version.js";
 import { hexId } from "./identity.js";
-import type { LeaderLookup } from "./leader-requests.js";
+import { type LeaderLookup, reportMisdirected } from "./leader-requests.js";
 import { forwardLeases } from "./lease-forwarding.js";
 import { type EntryId, isCandidateBehind } from "./message-gate.js";
 import { type EndpointPorts, PeerRoutes } from "./peer-routes.js";
@@ -115,6 +115,7 @@ export class PeerNetwork implements PeerTransport {
         const member = this.#member;
         return member?.membership.member(member.leader)?.peerUrls ?? [];
       },
+      misdirected: reportMisdirected(options.env),
       leaderHeaders: () => {
         const { clusterId = 0n, leader = 0n } = this.#member ?? {};
         return { "x-etcd-cluster-id": hexId(clusterId), "x-raft-to": hexId(leader) };
