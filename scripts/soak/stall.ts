@@ -5,7 +5,8 @@
  *   node build/scripts/soak.js stall [--keys 1000000] [--limit-ms 50] [--only "delete,lease revoke"]
  *
  * The member carries a probe (harness/stall/loop-probe.ts) that tells what the loop was late for: on a busy machine the time
- * it waited for a core is shown, and not held against it.
+ * it waited for a core is shown, and not held against it. A late tick with little time of either kind points to the disk:
+ * a member without peers syncs its WAL on the loop.
  */
 
 import { mkdirSync, rmSync } from "node:fs";
