@@ -245,3 +245,11 @@ test.each([
   await goOn();
   expect([await run(22, successor), await restored()]).toEqual([[verdict], history]);
 });
+
+test("a copy that finds a new sign of life after an outage of the store does not take over", async () => {
+  const copy = await begin(b, "proof", a);
+  await run(2, copy);
+  vi.advanceTimersByTime(600_000);
+  await production.showLife();
+  expect([await run(30, copy), await restored()]).toEqual([["not-current"], a]);
+});

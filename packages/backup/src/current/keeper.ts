@@ -44,7 +44,7 @@ export class HistoryKeeper {
   readonly #startedAt = performance.now();
   /** The predecessors as they were last seen, the current one first. */
   #marks: CurrentRecord["replaced"] = [];
-  /** When the review that read the marks began. Life that the next one finds may be this old. */
+  /** When the review that read the marks began. A file that the next one finds may be this old. */
   #markedAt = this.#startedAt;
   #silentMs = 0;
   /** It is undefined unless the last review has watched the predecessors, and nothing has failed since. */
@@ -159,7 +159,12 @@ export class HistoryKeeper {
     const isAlive = marks.some((mark) => this.#marks.some((seen) => seen.id === mark.id && hasShownLife(seen, mark)));
     const now = performance.now();
     const hasLostProof = (standing.origins.get(own.id)?.cause ?? "proof") === "proof";
-    if (isAlive && !(isRepeated && hasLostProof && this.#markedAt - this.#startedAt < handoverMs)) {
+    // A leader that has stepped down still ships files, but writes no more tokens.
+    const hasNewToken = marks.some(({ id, token }) =>
+      this.#marks.some((seen) => seen.id === id && seen.token !== token),
+    );
+    const aliveAt = hasNewToken ? now : this.#markedAt;
+    if (isAlive && !(isRepeated && hasLostProof && aliveAt - this.#startedAt < handoverMs)) {
       await setAside(store, own.id, signal);
       return true;
     }
