@@ -59,8 +59,10 @@ export async function playNeighbour(scene: Scene): Promise<void> {
 function drawPlan(site: Site, random: SimRandom): Plan {
   const source = random.pick(site.members);
   // Two sole founders at one address would have one name.
+  const { join, members } = site.options;
+  const hasSoleFounder = join === "one-url" || (join === "urls" && members === 1);
   const others = site.members.filter(
-    (node) => node !== source && !(site.options.join === "one-url" && site.autoOperator?.isFounder(node)),
+    (node) => node !== source && !(hasSoleFounder && site.autoOperator?.isFounder(node)),
   );
   return {
     copy: random.chance(0.5) ? copyVolume(site, source) : undefined,
