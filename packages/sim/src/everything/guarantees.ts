@@ -146,7 +146,7 @@ export const guarantees: readonly Guarantee[] = [
       "A neighbour shares the join token, the CA, an address or the backup store, or was forced on a copy of a volume",
     outcome: "survived",
     condition:
-      "With `--join`, if it has [another name](operations/automatic-membership.md#several-clusters). The cluster loses no member, write or availability.",
+      "With `--join`, if it has [another name](operations/automatic-membership.md#several-clusters). The cluster loses no member, write or quorum. A follower cannot renew leases while the leader's name leads it to the neighbour.",
     incidents: ["neighbour"],
     when: (now) => now.joins && isIntact(now),
   },
@@ -181,7 +181,8 @@ export const guarantees: readonly Guarantee[] = [
   {
     fault: "A majority of the volumes is lost",
     outcome: "refused",
-    condition: "Nothing is written until an operator forces a new cluster, which loses what the survivor lacks.",
+    condition:
+      "Nothing is written until an operator forces a new cluster, which loses what the survivor has not stored as committed. That can include writes from the last second before its crash.",
     incidents: ["lose-quorum"],
     when: (now) => hasSpareVoter(now) && now.losses < lossesMax,
   },
