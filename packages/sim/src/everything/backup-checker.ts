@@ -51,12 +51,15 @@ export class BackupChecker {
   /** By history: the clusters that never had one of its states. */
   readonly #strangers = new Map<string, Set<Timeline>>();
   readonly #manualWriters = new WeakSet<Env>();
+  readonly #listedAtMs = new WeakMap<Env, number>();
   #isEncrypted = false;
 
   constructor(site: Site) {
     this.#site = site;
     this.bucket = new Bucket({
-      uploading: (name, writer) => this.overlaps.uploading(name, this.#manualWriters.has(writer), site.world.now),
+      listed: (writer) => void this.#listedAtMs.set(writer, site.world.now),
+      uploading: (name, writer) =>
+        this.overlaps.uploading(name, this.#manualWriters.has(writer), this.#listedAtMs.get(writer) ?? site.world.now),
       stored: (name) => {
         this.overlaps.stored(name, site.world.now);
         this.compactedEvidence.stored(name, site.timeline?.model);

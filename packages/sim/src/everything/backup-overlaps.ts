@@ -2,7 +2,7 @@
 
 import { isFullBackup } from "./bucket.js";
 
-/** It lasts from the request for a history's first object until the bucket has its first full backup. */
+/** It lasts from the writer's last listing before a history's first object until the bucket has its first full backup. */
 interface FirstUpload {
   readonly isManual: boolean;
   readonly startMs: number;
@@ -12,10 +12,10 @@ interface FirstUpload {
 export class BackupOverlaps {
   readonly #byHistory = new Map<string, FirstUpload>();
 
-  uploading(name: string, isManual: boolean, nowMs: number): void {
+  uploading(name: string, isManual: boolean, listedAtMs: number): void {
     const history = historyOf(name);
     if (history !== undefined && !this.#byHistory.has(history))
-      this.#byHistory.set(history, { isManual, startMs: nowMs, endMs: undefined });
+      this.#byHistory.set(history, { isManual, startMs: listedAtMs, endMs: undefined });
   }
 
   stored(name: string, nowMs: number): void {

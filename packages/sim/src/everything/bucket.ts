@@ -7,6 +7,7 @@ import type { Load } from "./loader.js";
 export const bucketUrl = "s3://backups";
 
 export interface BucketEvents {
+  listed?(writer: Env): void;
   uploading?(name: string, writer: Env): void;
   stored(name: string, facts: { readonly isNew: boolean }): void;
   removed(name: string): void;
@@ -62,9 +63,10 @@ export class Bucket {
     const store: ObjectStore = {
       location: bucketUrl,
       list: (signal) =>
-        request(signal, () =>
-          [...objects.keys()].sort().map((name) => ({ name, sizeBytes: objects.get(name)?.length ?? 0 })),
-        ),
+        request(signal, () => {
+          this.#events?.listed?.(env);
+          return [...objects.keys()].sort().map((name) => ({ name, sizeBytes: objects.get(name)?.length ?? 0 }));
+        }),
       async *get(name, signal) {
         const bytes = await request(signal, () => objects.get(name));
         if (bytes === undefined) throw new (load()("backup").MissingObjectError)(`${bucketUrl}/${name} is missing`);
