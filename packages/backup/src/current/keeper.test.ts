@@ -118,6 +118,18 @@ test("a single backup that has lost its proof gives way to a writer that is aliv
   expect([await run(2, manual), await restored()]).toEqual([["not-current"], a]);
 });
 
+test.each([
+  ["does not give way to the previous leader's last shipment", 2, "current", b],
+  ["gives way to a file that comes later", 10, "not-current", a],
+])("a single backup in a history that waits %s", async (_, seconds, verdict, history) => {
+  const leader = await begin(b, "proof", a);
+  const manual = new HistoryKeeper(repository, { history: b, writer: "c", isRepeated: false, confirm: async () => 1 });
+  await run(seconds, manual);
+  addFile(a, 10);
+  await run(2, manual);
+  expect([await run(22, leader), await restored()]).toEqual([[verdict], history]);
+});
+
 test("a successor that waits overwrites its sign of life once in a round", async () => {
   const successor = await begin(b, "restore", a);
   const put = vi.spyOn(repository.store, "put");

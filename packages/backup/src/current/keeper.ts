@@ -164,7 +164,8 @@ export class HistoryKeeper {
       this.#marks.some((seen) => seen.id === id && seen.token !== token),
     );
     const aliveAt = hasNewToken ? now : this.#markedAt;
-    if (isAlive && !(isRepeated && hasLostProof && aliveAt - this.#startedAt < handoverMs)) {
+    const mayBeHandover = hasLostProof && (isRepeated || !hasNewToken) && aliveAt - this.#startedAt < handoverMs;
+    if (isAlive && !mayBeHandover) {
       await setAside(store, own.id, signal);
       return true;
     }
