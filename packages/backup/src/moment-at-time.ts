@@ -92,8 +92,9 @@ export async function momentAtTime(
     });
   const header = await read(next);
   // Changes are also shipped during a full backup and by other writers, so a file that overlaps may know a later moment.
-  const headers = [header];
-  for (const file of overlapping(later, next)) headers.push(await read(file));
+  const others = overlapping(later, next);
+  const headers = isRepeatedState(next, last, others) ? [] : [header];
+  for (const file of others) headers.push(await read(file));
   const timestamps = headers.flatMap((each) => each?.timestamps ?? []);
   const withCandidates = (moment: KnownMoment): KnownMoment => {
     const bounds = headers.flatMap((each) => (each ? [lastCandidateIn(each, moment, +time)] : []));
@@ -130,6 +131,15 @@ function overlapping(files: readonly NamedFile[], next: NamedFile): readonly Nam
   return files
     .filter((file) => file !== next && file.kind === "changes" && file.origin !== undefined)
     .filter((file) => comparePlaces(startOf(file), endOf(next)) < 0);
+}
+
+/**
+ * Whether `next` is a full backup's state, and one of the changes files has all that happened between `last` and it. Its times may
+ * then be those of another member's clock, which is not searched for steps.
+ */
+function isRepeatedState(next: NamedFile, last: NamedFile | undefined, changes: readonly NamedFile[]): boolean {
+  if (next.kind !== "state" || last?.origin === undefined) return false;
+  return changes.some((file) => covers(file, endOf(last)) && covers(file, endOf(next)));
 }
 
 /** The last revision that the cluster may have had at a time after `known`, by the header of the file that follows. */
