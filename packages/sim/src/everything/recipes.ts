@@ -114,8 +114,15 @@ export class Recipes {
     // Asking a paused process would run its code.
     if (rival === undefined || rival.client.process.paused || rival.grant.applied.length < applied.length) return;
     if (this.tampered.has(key) || this.tampered.has(rival.grant.key)) return;
-    if (holder.held.isHeld() && rival.held.isHeld())
-      this.#site.report(`${rival.grant.key} and ${key} both believe that they hold`);
+    if (!holder.held.isHeld() || !rival.held.isHeld()) return;
+    const site = this.#site;
+    const overlap = `${rival.grant.key} and ${key} both believe that they hold`;
+    // A leader whose clock runs fast ends a lease early, by that share of its TTL.
+    const rate = Math.max(...site.cluster.nodes.map(({ machine }) => machine.clockRate));
+    if (rate <= 1) return site.report(overlap);
+    site.world.schedule(this.ttl * 1000 * (1 - 1 / rate), () => {
+      if (!rival.client.process.paused && rival.held.isHeld()) site.report(overlap);
+    });
   }
 }
 
