@@ -1,6 +1,7 @@
 /** What the operator does when a leader reports that a restore would not take its backups. */
 
 import { bucketUrl } from "./bucket.js";
+import { deadlines } from "./guarantees.js";
 import type { Site } from "./site.js";
 
 export async function setCurrentHistory(site: Site, history: string): Promise<void> {
@@ -34,8 +35,10 @@ export async function settleBackups(site: Site, diagnose: () => Promise<unknown>
       removeRestoreChoice(site);
       for (const node of site.members) cluster.crash(node, { losesPower: false, downMs: 100 });
     }
-    // The leader lists the store every ten seconds.
+    // The leader lists the store every ten seconds, or up to a minute after a slow listing.
     await site.sleep(13_000);
+    const hasChanged = (): boolean => cluster.leader?.member?.metrics.backupState?.obstacle?.kind !== obstacle.kind;
+    await site.until(deadlines.listingMs - 13_000, hasChanged);
   }
   site.report("doctor's steps do not make the backups current");
 }
