@@ -31,7 +31,7 @@ async function backUpWithOffset(location, offsetMs) {
   spy.mockRestore();
 }
 
-test("a full backup from a member whose clock is behind does not move the times of the changes around it", async () => {
+test("a full backup from a member whose clock is behind makes a time approximate, but not its state later", async () => {
   await timestampOf(1);
   await backUp({}, []);
   vi.useFakeTimers({ toFake: ["Date"] });
@@ -51,6 +51,7 @@ test("a full backup from a member whose clock is behind does not move the times 
 
   const at = (minutes) =>
     read((backups) => findRestorePoint(backups, undefined, { time: new Date(startMs + minutes * minuteMs) }));
-  expect(await at(5)).toMatchObject({ revision: 1, warnings: [] });
+  expect(await at(1)).toMatchObject({ revision: 1, warnings: [] });
+  expect(await at(5)).toMatchObject({ revision: 1, warnings: [expect.stringContaining("revisions 1 to 2")] });
   expect(await at(15)).toMatchObject({ revision: 2, warnings: [] });
 });

@@ -93,12 +93,13 @@ export async function momentAtTime(
   const header = await read(next);
   // Changes are also shipped during a full backup and by other writers, so a file that overlaps may know a later moment.
   const others = overlapping(later, next);
-  const headers = isRepeatedState(next, last, others) ? [] : [header];
+  const isRepeated = isRepeatedState(next, last, others);
+  const headers = isRepeated ? [] : [header];
   for (const file of others) headers.push(await read(file));
   const timestamps = headers.flatMap((each) => each?.timestamps ?? []);
   const withCandidates = (moment: KnownMoment): KnownMoment => {
     const bounds = headers.flatMap((each) => (each ? [lastCandidateIn(each, moment, +time)] : []));
-    const bound = Math.min(next.last, ...bounds);
+    const bound = Math.max(Math.min(next.last, ...bounds), isRepeated ? disputedRevision(header, moment, +time) : 0);
     // A backup's own time names its state.
     const isExact = bound <= moment.revision || +time === +moment.time;
     return isExact ? moment : { ...moment, candidates: { first: moment.revision, last: bound } };
@@ -140,6 +141,16 @@ function overlapping(files: readonly NamedFile[], next: NamedFile): readonly Nam
 function isRepeatedState(next: NamedFile, last: NamedFile | undefined, changes: readonly NamedFile[]): boolean {
   if (next.kind !== "state" || last?.origin === undefined) return false;
   return changes.some((file) => covers(file, endOf(last)) && covers(file, endOf(next)));
+}
+
+/**
+ * The revision that another member's header gives for a time, if that member had passed `known` well before it, or else 0. One of
+ * the two members then had a wrong clock or lagged behind, and the backups do not show which.
+ */
+function disputedRevision(header: FileHeader | undefined, known: KnownMoment, timeMs: number): number {
+  const revisionAt = (atMs: number): number =>
+    header?.timestamps.findLast((stamp) => stamp.timeMs <= atMs)?.position?.revision ?? 0;
+  return revisionAt(timeMs - 2 * resolutionMs) > known.revision ? revisionAt(timeMs) : 0;
 }
 
 /** The last revision that the cluster may have had at a time after `known`, by the header of the file that follows. */
