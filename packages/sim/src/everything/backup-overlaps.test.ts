@@ -18,4 +18,7 @@ test.each([
   found.uploading(full(history), isManual, startMs);
   if (endMs !== undefined) found.stored(full(history), endMs);
   expect(["aaaaaaaa", history, "cccccccc"].map((id) => found.has(id))).toEqual([overlaps, overlaps, false]);
+  found.uploading(".dddddddd-origin-proof-aaaaaaaa", false, 40);
+  found.uploading(".eeeeeeee-origin-proof-cccccccc", false, 50);
+  expect(["dddddddd", "eeeeeeee"].map((id) => found.has(id))).toEqual([overlaps, false]);
 });

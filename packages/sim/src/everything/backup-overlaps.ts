@@ -5,6 +5,8 @@ import { isFullBackup } from "./bucket.js";
 /** It lasts from the writer's last listing before a history's first object until the bucket has its first full backup. */
 interface FirstUpload {
   readonly isManual: boolean;
+  /** The history whose proof the writer had lost. */
+  readonly predecessor: string | undefined;
   readonly startMs: number;
   endMs: number | undefined;
 }
@@ -14,8 +16,9 @@ export class BackupOverlaps {
 
   uploading(name: string, isManual: boolean, listedAtMs: number): void {
     const history = historyOf(name);
+    const predecessor = /-origin-proof-([0-9a-f]{8})$/.exec(name)?.[1];
     if (history !== undefined && !this.#byHistory.has(history))
-      this.#byHistory.set(history, { isManual, startMs: listedAtMs, endMs: undefined });
+      this.#byHistory.set(history, { isManual, predecessor, startMs: listedAtMs, endMs: undefined });
   }
 
   stored(name: string, nowMs: number): void {
@@ -23,9 +26,11 @@ export class BackupOverlaps {
     if (upload !== undefined && isFullBackup(name)) upload.endMs ??= nowMs;
   }
 
+  /** A history that comes from an undecided one is undecided too. */
   has(history: string): boolean {
     const own = this.#byHistory.get(history);
     if (own === undefined) return false;
+    if (own.predecessor !== undefined && this.has(own.predecessor)) return true;
     return [...this.#byHistory.values()].some(
       (other) => other.isManual !== own.isManual && startsBeforeEnd(own, other) && startsBeforeEnd(other, own),
     );
