@@ -41,7 +41,7 @@ export interface Candidates {
 export function candidatesText({ first, last }: Candidates): string {
   return last === undefined
     ? `the time is approximate: the backups end before it, so the cluster had revision ${first} or a later one`
-    : `the time is approximate: the cluster had one of the revisions ${first} to ${last}, whose times were not recorded`;
+    : `the time is approximate: the cluster had one of the revisions ${first} to ${last}, whose times were not recorded or disagree`;
 }
 
 /** The history begins after the time. */

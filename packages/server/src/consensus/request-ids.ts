@@ -3,7 +3,7 @@
  *
  * An id is (low 16 bits of the member id) << 48 | suffix, where the suffix starts at (start time in milliseconds, 40
  * bits) << 8 and counts up, carrying into the time part. A member that restarts therefore begins above what it used
- * before, unless it made more than 256 ids per millisecond of its whole life.
+ * before, unless it made more than 256 ids per millisecond of its whole life, or its clock was set back.
  *
  * The suffix fits a `number` exactly, which is what waiters are keyed by: a 64-bit map key costs ten times as much.
  *
