@@ -172,7 +172,13 @@ export const otherFaults: Readonly<Record<string, Fault>> = {
       const name = new URL(victim.clientUrl).hostname;
       const entry = site.dns.names.get(name) ?? {};
       site.dns.names.set(name, { fault: "fail" });
-      return () => site.dns.names.set(name, entry);
+      const heal = (): void => {
+        clearTimeout(timer);
+        site.dns.names.set(name, entry);
+      };
+      // An upgrade waits for a restarted member, which has no address of the victim and cannot follow it until the outage ends.
+      const timer = setTimeout(heal, 30_000);
+      return heal;
     },
   },
   "proxies restart": {
