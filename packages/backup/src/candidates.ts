@@ -63,7 +63,7 @@ export function survey(
     const isLast = (candidate: Candidate): boolean =>
       candidates.some((other) => supersedes(standing, other, candidate)) ||
       isSpare(standing, candidate.history.id) ||
-      (isIdleCopy(standing, candidate) && !isOwn(candidate));
+      (mayFitOriginal(standing, candidate) && !isOwn(candidate));
     const ordered = candidates.toSorted((left, right) => Number(isLast(left)) - Number(isLast(right)));
     return { histories, standing, member, candidates: inOrderOfTrial(ordered) };
   });
@@ -78,11 +78,15 @@ export function supersedes(standing: Standing, { history }: Candidate, { history
   );
 }
 
-/** The history of a forced or restored copy that has written nothing would fit the original cluster too. */
-function isIdleCopy(standing: Standing, { history }: Candidate): boolean {
+/**
+ * The history of a forced or restored copy fits the original cluster too, if the copy has written nothing or only the same, as when
+ * a lease expires in both. One that has written beyond the current history keeps its place, because that history may fit the copy.
+ */
+function mayFitOriginal(standing: Standing, { history }: Candidate): boolean {
   const cause = standing.origins.get(history.id)?.cause;
   const isCopy = cause !== undefined && cause !== "proof" && cause !== "fork";
-  return isCopy && lineOf(standing, history.id).length === 0 && history.files[0]?.last === history.newest.last;
+  const sharedRevisionMax = Math.max(history.files[0]?.last ?? 0, standing.current?.newest.last ?? 0);
+  return isCopy && lineOf(standing, history.id).length === 0 && history.newest.last <= sharedRevisionMax;
 }
 
 /**
