@@ -17,6 +17,7 @@ import type { Quarantine } from "../quarantine/quarantine.js";
 import type { Quotas } from "../quotas/quotas.js";
 import { keptBytesMax } from "../scheduler/kept-bytes.js";
 import { runSlices } from "../scheduler/slices.js";
+import { isDamage } from "../storage/checksums/damage.js";
 import type { Context } from "./context.js";
 import { decodeRequest, type Handlers } from "./method.js";
 import { countStreamFailure, malformedStream } from "./stream-failures.js";
@@ -101,9 +102,9 @@ function openWatch(
   };
   const pump = (): void => {
     if (member.quarantine.isActive && !call.ended) context.refuse("corrupt");
+    if (!call.ended) reconsider();
     // A call that the server has ended is not cancelled.
     if (call.ended) return close();
-    reconsider();
     recount();
     while (!blocked && !call.ended && fitsConnection(call, stream.nextEventBytes)) {
       const response = stream.next(member.headers.watch);
@@ -203,6 +204,12 @@ function permissionCheck(member: WatchedMember, context: Context, session: Watch
     permissions = member.auth.permissions;
     username = context.caller?.username ?? username;
     const caller = { username, authRevision: username === "" ? 0 : member.auth.revision };
-    session.reconsider((key, rangeEnd) => member.auth.refuseRange(caller, key, rangeEnd));
+    try {
+      session.reconsider((key, rangeEnd) => member.auth.refuseRange(caller, key, rangeEnd));
+    } catch (error) {
+      // The read has reported the damage. The member goes on, so that it can be repaired.
+      if (!isDamage(error)) throw error;
+      if (!context.call.ended) context.refuse("corrupt");
+    }
   };
 }

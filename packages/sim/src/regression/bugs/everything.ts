@@ -227,4 +227,12 @@ export const everythingBugs: readonly Bug[] = [
     replace: "true",
     replay: run(3, ["lose-backup"], backedUp),
   },
+  {
+    name: "damaged-role-under-watch",
+    history: "our own: a member exits when the permission check of an open watch reads a damaged role",
+    file: "server/src/rpc/watch.ts",
+    find: "if (!isDamage(error)) throw error;",
+    replace: "throw error;",
+    replay: { seed: 59645, overrides: { everything: true } },
+  },
 ];
