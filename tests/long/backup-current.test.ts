@@ -1,7 +1,7 @@
 /** Which history a restore takes after drills, forced starts and changes of the recipients, and what doctor says meanwhile. */
 
 import { execFileSync } from "node:child_process";
-import { closeSync, cpSync, openSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { closeSync, cpSync, openSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { listBackups, takeBackup } from "@etcd-ts/backup";
 import { generateIdentity, identityToRecipient } from "age-encryption";
@@ -123,6 +123,39 @@ test("a forced copy does not write into the history of the cluster that still ru
   await doctorSays(copy, "critical", "backup set-current");
   expect(await restored()).toEqual(await stateOf(subject.client));
 });
+
+test.each(["backup-url", "backup-dir"])(
+  "a forced copy and its original keep their histories through restarts after the same change: --%s",
+  async (flag) => {
+    const flags = { [flag]: store };
+    const lastHistoryOf = ({ dataDirectory }) => readFileSync(join(dataDirectory, "member/backup-history"), "utf8");
+    const backUpWith = (member) =>
+      member
+        .stop()
+        .then(() => member.start(flags))
+        .then(() => backedUp(member));
+    await put("a").then(() => backUpWith(subject));
+    await subject.stop();
+    cpSync(subject.dataDirectory, join(root, "other"), { recursive: true });
+    await subject.start(flags);
+    const copy = await startOther("other", { ...flags, "force-new-cluster": "true" });
+    await doctorSays(copy, "critical", "backup set-current");
+    const histories = [subject, copy].map(lastHistoryOf);
+
+    // Only the copy's history has the change when the original restarts.
+    await restart({});
+    for (const member of [subject, copy]) await put("b", "same", member);
+    await backUpWith(copy).then(() => backUpWith(subject));
+    expect(await restored()).toEqual(await stateOf(subject.client));
+
+    // The original's history has the newer file when the copy restarts.
+    await copy.stop().then(() => copy.start({}));
+    await put("c", "copy", copy).then(() => backUpWith(copy));
+    expect(await restored()).toEqual(await stateOf(subject.client));
+    await Promise.all([subject.stop(), copy.stop()]);
+    expect([subject, copy].map(lastHistoryOf)).toEqual(histories);
+  },
+);
 
 test("an emptied cluster becomes current by doctor's command, and one from etcdutl by itself", async () => {
   await put("a").then(() => backUp({}, []));

@@ -49,7 +49,9 @@ export function survey(
     const { histories } = standing;
     const member = await openMember();
     const { clusterId } = member.source;
-    const own = histories.filter((history) => mayBeOfCluster(history, clusterId));
+    const related = histories.filter((history) => mayBeOfCluster(history, clusterId));
+    const last = related.find(({ id }) => id === writer.lastHistory);
+    const own = related.filter((history) => last === undefined || !isOfOtherCluster(standing, history, last));
     const candidates: Candidate[] = [];
     for (const history of own.reverse().filter((each, i) => i < candidateCountMax || each === standing.current)) {
       const { files, newest } = history;
@@ -76,6 +78,25 @@ export function supersedes(standing: Standing, { history }: Candidate, { history
     lineOf(standing, history.id).length > 0 &&
     ancestryOf(history, standing.histories).has(earlier.id)
   );
+}
+
+/**
+ * Whether a forced start or a restore separates a history from the member's last one. No data can show that while the copy and the
+ * original have made the same changes. The original's members follow a copy only if the operator has made it current.
+ */
+function isOfOtherCluster(standing: Standing, history: History, last: History): boolean {
+  const { current, record } = standing;
+  if (isCopyOf(standing, last, history)) return true;
+  const hasTakenOver = record?.replaced.some(({ id }) => id === last.id) === true;
+  const isChosen = current !== undefined && isCopyOf(standing, current, last) && !hasTakenOver;
+  return isCopyOf(standing, history, last) && !isChosen;
+}
+
+/** Whether a history descends from another through a forced start or a restore. */
+function isCopyOf({ histories, origins }: Standing, history: History, original: History): boolean {
+  const [ancestry, shared] = [ancestryOf(history, histories), ancestryOf(original, histories)];
+  const beganAsCopy = (id = ""): boolean => ["force", "restore"].includes(origins.get(id)?.cause ?? "");
+  return ancestry.has(original.id) && [...ancestry].some((id) => !shared.has(id) && beganAsCopy(id));
 }
 
 /**
