@@ -381,3 +381,27 @@ test("a write that still waits for its share is refused when the member stops", 
   writes.stop();
   expect(requester.told).toEqual(["stopped"]);
 });
+
+describe("a damaged role fails only the call whose leased keys are checked", () => {
+  const damaged = () => {
+    throw new Error("damaged");
+  };
+
+  test("when the check begins", () => {
+    Object.assign(auth, { isEnabled: true, refuseAdmin: damaged });
+    requests.whenKeysAllowed(requester, "read", { keys: ["a"] }, expect.unreachable);
+    expect(requester.told).toEqual(["Error: damaged"]);
+  });
+
+  test("in a later slice", () => {
+    function* refuseKeysTask() {
+      yield;
+      damaged();
+    }
+    Object.assign(auth, { isEnabled: true, refuseAdmin: () => "permissionDenied", refuseKeysTask });
+    requests.whenKeysAllowed(requester, "read", { keys: ["a"] }, expect.unreachable);
+    expect(requester.told).toEqual([]);
+    for (const work of deferred) work();
+    expect(requester.told).toEqual(["Error: damaged"]);
+  });
+});

@@ -271,9 +271,15 @@ export class Requests {
    * slices: leases may have any number of keys.
    */
   whenKeysAllowed(requester: RequestContext, access: Access, asked: LeasedKeys, done: () => void): void {
+    if (!this.#ports.auth.isEnabled) return done();
+    // The check reads users and roles, which may be damaged, and it may begin in deferred work.
+    guard(requester, () => this.#checkKeys(requester, access, asked, done));
+  }
+
+  #checkKeys(requester: RequestContext, access: Access, asked: LeasedKeys, done: () => void): void {
     const { auth, scheduler, lessor } = this.#ports;
     const { caller } = requester;
-    if (!auth.isEnabled || (caller !== undefined && auth.refuseAdmin(caller) === undefined)) return done();
+    if (caller !== undefined && auth.refuseAdmin(caller) === undefined) return done();
     const stranger = this.refusalTo(requester, "user");
     if (stranger !== undefined || caller === undefined) return requester.refuse(stranger ?? "invalidAuthToken");
     const { revision } = auth;
@@ -286,7 +292,8 @@ export class Requests {
       }
       return { refusal: auth.revision === revision ? undefined : "authOldRevision" };
     });
-    runSlices(scheduler.queues.bulk.of(requester.flow ?? memberFlow), judge, ({ refusal }) => {
+    const queue = scheduler.queues.bulk.of(requester.flow ?? memberFlow);
+    runSlices({ defer: (slice) => queue.defer(() => guard(requester, slice)) }, judge, ({ refusal }) => {
       if (requester.ended) return;
       if (refusal === undefined) done();
       else requester.refuse(refusal);
@@ -429,6 +436,15 @@ export class Requests {
     if (ms <= slow.msMax || type === "RangeStream") return;
     const operation = type === "Range" ? "range" : "transaction";
     slow.read(requester.call, { operation, request: () => read.describe(), arrivedMs, beganMs, ms });
+  }
+}
+
+/** An exception in `work` ends the call, and not the member. */
+function guard(requester: RequestContext, work: () => void): void {
+  try {
+    work();
+  } catch (error) {
+    requester.failed(error);
   }
 }
 

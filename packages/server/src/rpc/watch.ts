@@ -17,7 +17,6 @@ import type { Quarantine } from "../quarantine/quarantine.js";
 import type { Quotas } from "../quotas/quotas.js";
 import { keptBytesMax } from "../scheduler/kept-bytes.js";
 import { runSlices } from "../scheduler/slices.js";
-import { isDamage } from "../storage/checksums/damage.js";
 import type { Context } from "./context.js";
 import { decodeRequest, type Handlers } from "./method.js";
 import { countStreamFailure, malformedStream } from "./stream-failures.js";
@@ -207,9 +206,8 @@ function permissionCheck(member: WatchedMember, context: Context, session: Watch
     try {
       session.reconsider((key, rangeEnd) => member.auth.refuseRange(caller, key, rangeEnd));
     } catch (error) {
-      // The read has reported the damage. The member goes on, so that it can be repaired.
-      if (!isDamage(error)) throw error;
-      if (!context.call.ended) context.refuse("corrupt");
+      // The check reads users and roles, which may be damaged.
+      context.failed(error);
     }
   };
 }

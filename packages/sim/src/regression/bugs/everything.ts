@@ -231,8 +231,9 @@ export const everythingBugs: readonly Bug[] = [
     name: "damaged-role-under-watch",
     history: "our own: a member exits when the permission check of an open watch reads a damaged role",
     file: "server/src/rpc/watch.ts",
-    find: "if (!isDamage(error)) throw error;",
+    find: "context.failed(error);",
     replace: "throw error;",
-    replay: { seed: 59645, overrides: { everything: true } },
+    unitTest: "server/src/rpc/watch.test.ts",
+    replay: undefined,
   },
 ];
