@@ -62,7 +62,7 @@ export class Consensus {
   constructor(parts: ConsensusParts, ports: ConsensusPorts) {
     this.#parts = parts;
     this.#ports = ports;
-    this.ids = new RequestIds(parts.memberId, parts.clock.wallTime());
+    this.ids = new RequestIds(parts.memberId, parts.clock.wallTime(), parts.random);
     this.#times = new OperationTimes(parts.metrics);
     this.#clientActivity = new ClientActivity(parts.settings.pacing);
     this.#committedIndex = parts.log.firstIndex() - 1;

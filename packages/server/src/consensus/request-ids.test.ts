@@ -26,3 +26,23 @@ test("lease ids are positive", () => {
   const id = ids.nextLeaseId();
   expect(id > 0n && id < 2n ** 63n).toBe(true);
 });
+
+test.each([
+  ["a member that restarts at the same time", 0x1_0012n],
+  ["another member with the same low bits", 0x2_0012n],
+])("%s does not repeat a request id", (_, memberId) => {
+  const draws = [1, 2, 3, 4];
+  const random = { integer: () => draws.shift() };
+  const [first, second] = [new RequestIds(0x1_0012n, 0x3456, random), new RequestIds(memberId, 0x3456, random)];
+  const ids = [first, second].flatMap((each) => Array.from({ length: 100 }, () => each.next()));
+  expect(new Set(ids).size).toBe(200);
+});
+
+test("lease ids count up from the time, whatever the request ids are", () => {
+  const ids = new RequestIds(0x12n, 0x3456, { integer: (bound) => bound - 1 });
+  expect([ids.nextLeaseId(), ids.next(), ids.nextLeaseId()]).toEqual([
+    0x0012_0000_0034_5601n,
+    0x0012_8000_0000_0000n,
+    0x0012_0000_0034_5602n,
+  ]);
+});

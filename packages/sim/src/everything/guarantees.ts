@@ -108,8 +108,7 @@ export const guarantees: readonly Guarantee[] = [
   {
     fault: "The wall clock steps",
     outcome: "survived",
-    condition:
-      "Monotonic clocks must run within 5% of the true rate, or leases end that much early. As in Go etcd, request ids count up from the time of the start, with 256 for each millisecond. A member that restarts in a millisecond whose ids it has used repeats them, and may respond with the result of an earlier request that it has yet to apply.",
+    condition: "Monotonic clocks must run within 5% of the true rate, or leases end that much early.",
     incidents: ["clock-step", "days-pass"],
     when: always,
   },
