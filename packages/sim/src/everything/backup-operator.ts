@@ -7,6 +7,7 @@ import type { Site } from "./site.js";
 export async function setCurrentHistory(site: Site, history: string): Promise<void> {
   site.note(`making history ${history} current`);
   await site.tool().etcdctl(["backup", "set-current", bucketUrl, history]);
+  site.backups.overlaps.settle();
 }
 
 export function removeRestoreChoice({ flags, backups }: Site): void {

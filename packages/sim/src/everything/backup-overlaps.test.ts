@@ -20,5 +20,7 @@ test.each([
   expect(["aaaaaaaa", history, "cccccccc"].map((id) => found.has(id))).toEqual([overlaps, overlaps, false]);
   found.uploading(".dddddddd-origin-proof-aaaaaaaa", false, 40);
   found.uploading(".eeeeeeee-origin-proof-cccccccc", false, 50);
-  expect(["dddddddd", "eeeeeeee"].map((id) => found.has(id))).toEqual([overlaps, false]);
+  found.settle();
+  found.uploading(".ffffffff-origin-proof-aaaaaaaa", false, 60);
+  expect(["dddddddd", "eeeeeeee", "ffffffff"].map((id) => found.has(id))).toEqual([overlaps, false, false]);
 });

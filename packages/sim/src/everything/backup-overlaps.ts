@@ -5,7 +5,7 @@ import { isFullBackup } from "./bucket.js";
 /** It lasts from the writer's last listing before a history's first object until the bucket has its first full backup. */
 interface FirstUpload {
   readonly isManual: boolean;
-  /** The history whose proof the writer had lost. */
+  /** The history whose proof the writer had lost, unless the operator had decided about it. */
   readonly predecessor: string | undefined;
   readonly startMs: number;
   endMs: number | undefined;
@@ -13,10 +13,12 @@ interface FirstUpload {
 
 export class BackupOverlaps {
   readonly #byHistory = new Map<string, FirstUpload>();
+  #settled: ReadonlySet<string | undefined> = new Set();
 
   uploading(name: string, isManual: boolean, listedAtMs: number): void {
     const history = historyOf(name);
-    const predecessor = /-origin-proof-([0-9a-f]{8})$/.exec(name)?.[1];
+    const lost = /-origin-proof-([0-9a-f]{8})$/.exec(name)?.[1];
+    const predecessor = this.#settled.has(lost) ? undefined : lost;
     if (history !== undefined && !this.#byHistory.has(history))
       this.#byHistory.set(history, { isManual, predecessor, startMs: listedAtMs, endMs: undefined });
   }
@@ -24,6 +26,11 @@ export class BackupOverlaps {
   stored(name: string, nowMs: number): void {
     const upload = this.#byHistory.get(historyOf(name) ?? "");
     if (upload !== undefined && isFullBackup(name)) upload.endMs ??= nowMs;
+  }
+
+  /** `set-current` has decided about all histories so far. */
+  settle(): void {
+    this.#settled = new Set(this.#byHistory.keys());
   }
 
   /** A history that comes from an undecided one is undecided too. */
