@@ -56,3 +56,22 @@ test("a forced member goes on when another one leads and its note cannot be remo
   const warning = ["warn", "failed to note the backup history in the data directory", { error: "EIO" }];
   await expect.poll(() => log.mock.calls).toContainEqual(warning);
 });
+
+test("a forced member that starts under another leader does not begin a history when it leads again", async () => {
+  const root = mkdtempSync(`${tmpdir()}/etcd-backup-notes-`);
+  const etcd = await startEtcd({ memory: true });
+  const disk = new MemoryDisk({ forgets: () => false });
+  await disk.makeDirectory("/data/member/forced-start");
+  const config = { backupUrl: root, dataDir: "/data", memory: true, advertiseClientUrls: [] };
+  const backup = await openContinuousBackup({ disk }, config, 60_000);
+  vi.spyOn(etcd.member, "isLeader", "get").mockReturnValue(false);
+  const leader = vi.spyOn(etcd.member, "leader", "get").mockReturnValue(2n);
+  onTestFinished(async () => {
+    leader.mockRestore();
+    await backup.stop();
+    await etcd.close();
+    rmSync(root, { recursive: true });
+  });
+  await backup.start(etcd.member);
+  await expect.poll(() => disk.exists("/data/member/forced-start")).toBe(false);
+});

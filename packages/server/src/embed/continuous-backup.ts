@@ -50,20 +50,19 @@ export async function openContinuousBackup(
         provenance = { ...provenance, isForced: false, lastHistory: history };
         noteBackup(disk, `${dataDir}/member`, history).catch((error: unknown) => warnOfNote(member, error));
       };
-      const isDeposed = (): boolean => member.leader !== 0n && member.leader !== member.memberId;
       // Another leader takes the cluster's first backup, so this member must not begin a history when it leads again.
-      member.onLeaderChange(() => {
-        if (provenance.isForced !== true || !isDeposed()) return;
+      whenDeposed(member, () => {
+        if (provenance.isForced !== true) return;
         provenance = { ...provenance, isForced: false };
         forgetForcedStart(disk, `${dataDir}/member`).catch((error: unknown) => warnOfNote(member, error));
       });
-      // A member in memory is another cluster at each start.
       const options = {
         fullIntervalMs,
         keptMs,
-        isDeposed,
+        isDeposed: () => isDeposed(member),
         member: writerName(config),
         restoreSettings: restoreSettingsOf(config),
+        // A member in memory is another cluster at each start.
         newHistory: memory ? "allow" : "same-cluster",
       } as const;
       shipper = new BackupShipper({
@@ -85,6 +84,19 @@ export async function openContinuousBackup(
       return shipper?.stop().finally(release) ?? repository.close();
     },
   };
+}
+
+function isDeposed({ leader, memberId }: Member): boolean {
+  return leader !== 0n && leader !== memberId;
+}
+
+/** Calls `listener` whenever another member becomes the leader, and at once if one leads already. */
+function whenDeposed(member: Member, listener: () => void): void {
+  const check = (): void => {
+    if (isDeposed(member)) listener();
+  };
+  member.onLeaderChange(check);
+  check();
 }
 
 /** A full disk must not stop the backups. */
