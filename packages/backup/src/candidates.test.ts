@@ -25,7 +25,7 @@ const fates = {
 };
 
 /** The original's history ends at revision 34, with a file of `originalDay`. The copy's files are of day 2. */
-async function candidatesOf({ lastHistory, revisions = [34, 35], cause = "force", fate, originalDay = 1 }) {
+async function candidatesOf({ lastHistory, isForced, revisions = [34, 35], cause = "force", fate, originalDay = 1 }) {
   const directory = mkdtempSync(join(tmpdir(), "etcd-candidates-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const addFile = (day, history, revision) =>
@@ -37,7 +37,7 @@ async function candidatesOf({ lastHistory, revisions = [34, 35], cause = "force"
     for (const revision of revisions) addFile(2, copy, revision);
     await fates[fate](repository);
     const member = { source: { clusterId: 1n, memberId: 1n } };
-    const { candidates } = await survey(repository, async () => member, { member: "m", lastHistory });
+    const { candidates } = await survey(repository, async () => member, { member: "m", lastHistory, isForced });
     return candidates.map(({ history }) => history.id);
   });
 }
@@ -59,17 +59,20 @@ test.each(["force", "restore"].flatMap((cause) => Object.keys(fates).map((fate) 
 );
 
 test.each([
-  ["force", "waits", [original]],
   ["force", "is set aside", [original]],
-  ["force", "has taken over", [original]],
   ["restore", "is set aside", [original]],
+  ["force", "waits", [copy, original]],
+  ["force", "has taken over", [copy, original]],
   ["force", "was chosen", [copy, original]],
-  ["proof", "waits", [copy, original]],
-  ["proof", "has taken over", [copy, original]],
+  ["proof", "is set aside", [original, copy]],
 ])("the original's member beside a history with the cause %s that %s", async (cause, fate, order) => {
   expect(await candidatesOf({ lastHistory: original, cause, fate })).toEqual(order);
 });
 
 test("a last history that the store does not have rules nothing out", async () => {
   expect(await candidatesOf({ lastHistory: "cccccccc", fate: "waits" })).toEqual([copy, original]);
+});
+
+test("a copy that is forced again finds the current history, which its new one has to name", async () => {
+  expect(await candidatesOf({ lastHistory: copy, isForced: true, fate: "is set aside" })).toEqual([copy, original]);
 });

@@ -29,6 +29,8 @@ export interface Survey {
 interface Memory {
   readonly member?: string | undefined;
   readonly lastHistory?: string | undefined;
+  /** The last history is then that of the cluster before the forced start. */
+  readonly isForced?: boolean | undefined;
 }
 
 /** Comparing a member with a history may take a download of its last chain. */
@@ -50,7 +52,7 @@ export function survey(
     const member = await openMember();
     const { clusterId } = member.source;
     const related = histories.filter((history) => mayBeOfCluster(history, clusterId));
-    const last = related.find(({ id }) => id === writer.lastHistory);
+    const last = writer.isForced === true ? undefined : related.find(({ id }) => id === writer.lastHistory);
     const own = related.filter((history) => last === undefined || !isOfOtherCluster(standing, history, last));
     const candidates: Candidate[] = [];
     for (const history of own.reverse().filter((each, i) => i < candidateCountMax || each === standing.current)) {
@@ -82,14 +84,12 @@ export function supersedes(standing: Standing, { history }: Candidate, { history
 
 /**
  * Whether a forced start or a restore separates a history from the member's last one. No data can show that while the copy and the
- * original have made the same changes. The original's members follow a copy only if the operator has made it current.
+ * original have made the same changes. A copy's history that is current or about to be stays open, because it may be that of the
+ * member's own cluster: a member that joins a forced cluster before its first backup continues the old history.
  */
 function isOfOtherCluster(standing: Standing, history: History, last: History): boolean {
-  const { current, record } = standing;
   if (isCopyOf(standing, last, history)) return true;
-  const hasTakenOver = record?.replaced.some(({ id }) => id === last.id) === true;
-  const isChosen = current !== undefined && isCopyOf(standing, current, last) && !hasTakenOver;
-  return isCopyOf(standing, history, last) && !isChosen;
+  return isCopyOf(standing, history, last) && lineOf(standing, history.id).length === 0;
 }
 
 /** Whether a history descends from another through a forced start or a restore. */

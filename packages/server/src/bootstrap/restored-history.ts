@@ -1,7 +1,7 @@
 /**
  * What a member's backups need to know of its cluster's past. The file `member/restored-from` names the backup that the cluster
  * was founded from. The file `member/forced-start` exists from `--force-new-cluster` until the first backup after it.
- * The file `member/backup-history` names the history that the member has last written, unless it has been forced since.
+ * The file `member/backup-history` names the history that the member has last written.
  */
 
 import { emptyBytes, latin1FromBytes } from "@etcd-ts/api";
@@ -29,10 +29,8 @@ export function writeRestoredHistory(
   return replaceFile(disk, memberDirectory, name, `${history}\nrevision ${revision}\n${markLine}`);
 }
 
-export async function noteForcedStart(disk: Disk, memberDirectory: string): Promise<void> {
-  // The member would otherwise take the history of its forced cluster for that of a copy.
-  await disk.remove(`${memberDirectory}/${lastName}`);
-  await replaceFile(disk, memberDirectory, forcedName, "");
+export function noteForcedStart(disk: Disk, memberDirectory: string): Promise<void> {
+  return replaceFile(disk, memberDirectory, forcedName, "");
 }
 
 export async function forgetForcedStart(disk: Disk, memberDirectory: string): Promise<void> {
