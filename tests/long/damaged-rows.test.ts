@@ -125,6 +125,16 @@ test.each<[string, (member: ClusterMember) => Promise<unknown>]>([
   expect((await member.process.get("/metrics"))?.body).toContain("\netcd_ts_quarantined 1\n");
 });
 
+test("the only member records the damage before it exits for a write that meets the row", async () => {
+  await start(1);
+  const member = cluster.members[0]!;
+  await restart(member);
+  const path = flipBit(member);
+  await member.process.post("/v3/kv/put", JSON.stringify({ key: btoa("victim"), prev_kv: true }));
+  await member.process.ended();
+  expect(JSON.parse(readFileSync(join(path, "../STATE"), "utf8").split("\n")[0])).toMatchObject({ state: "damaged" });
+});
+
 test("a compaction that meets the row is given up; the operator can accept the damage", async () => {
   await start(1);
   const member = cluster.members[0]!;

@@ -110,6 +110,7 @@ async function runMember({ world, config, access, rootPassword }: Surroundings, 
       removed: (reason) => end.removed({ rejoins: config.join !== undefined, reason }),
     });
     const { member, autoMembership } = assembled;
+    end.quarantine = member.quarantine;
     close = once(async () => {
       await member.stop().finally(() => autoMembership?.close());
       await access.ports.close();
@@ -159,8 +160,7 @@ async function runMember({ world, config, access, rootPassword }: Surroundings, 
     env.logger.log("info", "ready to serve client requests");
     return { clientUrls: clients.advertisedUrls, member, close };
   } catch (error) {
-    await Promise.all([closeProbes?.(), close()]);
-    await crashes.ended();
+    await Promise.all([closeProbes?.(), close()]).then(() => crashes.ended());
     throw error;
   }
 }

@@ -1,6 +1,13 @@
 /** Handles an unrequested end of the member: a fatal failure, or its removal from the cluster. */
 
 import type { Env } from "../env.js";
+import type { Quarantine } from "../quarantine/quarantine.js";
+import { isDamage } from "../storage/checksums/damage.js";
+
+type EndEnv = Pick<Env, "clock" | "logger" | "process">;
+
+/** A disk that hangs must not keep a failed member from exiting. */
+const recordMsMax = 2000;
 
 export interface MemberEndOptions {
   /** Called instead of ending the process. */
@@ -10,12 +17,14 @@ export interface MemberEndOptions {
 }
 
 export class MemberEnd {
-  readonly #env: Pick<Env, "logger" | "process">;
+  /** It is set once the member's data are open. */
+  quarantine: Pick<Quarantine, "isOnlyVoter" | "data"> | undefined;
+  readonly #env: EndEnv;
   readonly #options: MemberEndOptions;
   #hasEnded = false;
   #cause: Error | undefined;
 
-  constructor(env: Pick<Env, "logger" | "process">, options: MemberEndOptions) {
+  constructor(env: EndEnv, options: MemberEndOptions) {
     this.#env = env;
     this.#options = options;
   }
@@ -39,10 +48,21 @@ export class MemberEnd {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     this.#cause = error;
-    const { logger, process } = this.#env;
+    const { logger } = this.#env;
     logger.log("fatal", "member stopped: it cannot go on safely", { error: error.message, stack: error.stack });
-    if (this.#options.onFailure === undefined) process.exit(1);
+    if (this.#options.onFailure === undefined) this.#exit(error);
     else this.#options.onFailure(error);
+  }
+
+  /** The only voter exits when apply meets damage. Without the record of that, it would start again as a healthy member. */
+  #exit(cause: Error): void {
+    const { clock, process } = this.#env;
+    if (!isDamage(cause) || this.quarantine?.isOnlyVoter !== true) return process.exit(1);
+    const timer = clock.setTimer(recordMsMax, () => process.exit(1));
+    void this.quarantine.data.settled().then(() => {
+      timer.cancel();
+      process.exit(1);
+    });
   }
 
   /**
