@@ -42,6 +42,9 @@ const ourEtcd3 = { etcd3: "@etcd-ts/client/compat/etcd3" };
 /** These limits only end a test that hangs. No test may need the machine to be fast to stay within them. */
 const patience = { testTimeout: 300_000, hookTimeout: 300_000, expect: { poll: { timeout: 120_000 } } };
 
+/** Loading the code again for each file would take about as long as the tests. A test must undo what it has replaced. */
+const sharedProcess = { isolate: false };
+
 /** A project that imports the packages' sources. */
 function fromSources(test: object, alias: Record<string, string> = {}) {
   // "import" and "require" are added where they hold: given here, they would hold for both.
@@ -73,12 +76,11 @@ export default defineConfig({
         name: "unit",
         include: ["packages/*/src/**/*.test.ts"],
         exclude: ["**/*.slow.test.ts", ...mocking],
-        // Loading the sources again for each file would take longer than the tests.
-        isolate: false,
+        ...sharedProcess,
       }),
       fromSources({ name: "mocking", include: mocking }),
-      fromBuild({ name: "slow", include: ["packages/*/src/**/*.slow.test.ts"], exclude: long }),
-      fromBuild({ name: "system", include: ["tests/**/*.test.ts"], exclude: [...foreign, ...long] }),
+      fromBuild({ name: "slow", include: ["packages/*/src/**/*.slow.test.ts"], exclude: long, ...sharedProcess }),
+      fromBuild({ name: "system", include: ["tests/**/*.test.ts"], exclude: [...foreign, ...long], ...sharedProcess }),
       fromBuild({ name: "etcd3", include: etcd3Contracts }, ourEtcd3),
       fromBuild({ name: "long", include: long }),
       fromBuild(
