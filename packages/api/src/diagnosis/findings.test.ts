@@ -246,3 +246,13 @@ test.each([
   expect(steps[0].text).toContain("while it still runs");
   expect(steps.map((step) => step.commands.join().replace("etcdctl --endpoints=http://c2 ", ""))).toEqual(commands);
 });
+
+test.each([
+  ["the only voter is restored", "1", false],
+  ["its learner is replaced", "2", true],
+])("under a CORRUPT alarm %s", (_, memberId, isRemoved) => {
+  const members = [up("1", "2"), { ...up("2", "1"), isLearner: true }];
+  const context = { state: stateOf(members), words: diagnosisWords, revision: 1, isAuthEnabled: false };
+  const advice = JSON.stringify(remedyFor({ kind: "corrupt", memberId }, context));
+  expect([advice.includes("member remove"), advice.includes("restore a backup")]).toEqual([isRemoved, !isRemoved]);
+});

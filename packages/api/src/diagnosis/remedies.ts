@@ -70,8 +70,10 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
     case "disputed":
       return disputeSteps(context);
     case "corrupt": {
-      if (state.members.length === 1) return [{ text: steps.restoreBackup, commands: [] }];
       const member = state.members.find(({ id }) => id === finding.memberId);
+      // The only voter cannot be removed, and takes no copy from a learner.
+      const isAlone = state.members.length === 1 || state.members.every((each) => each === member || each.isLearner);
+      if (isAlone) return [{ text: steps.restoreBackup, commands: [] }];
       return [
         { text: steps.compareHashes, commands: [run("endpoint hashkv --write-out=table")] },
         ...replacementSteps(context, steps.replaceCorrupt, member),
