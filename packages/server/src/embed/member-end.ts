@@ -6,7 +6,7 @@ import { isDamage } from "../storage/checksums/damage.js";
 
 type EndEnv = Pick<Env, "clock" | "logger" | "process">;
 
-/** A disk that hangs must not keep a failed member from exiting. */
+/** A failed member stops serving after this time, even if its disk hangs. Node ends only when the pending file call has returned. */
 const recordMsMax = 2000;
 
 export interface MemberEndOptions {
