@@ -30,7 +30,7 @@ export const leasesBugs: readonly Bug[] = [
     find: "judgedAtMs: () => expiryClock.now(), confirmLeadership: (done) => leadership.confirmByQuorum(done),",
     replace: "judgedAtMs: () => clock.now(), confirmLeadership: (done) => done(leadership.isLeader),",
     replay: {
-      seed: 53,
+      seed: 118,
       overrides: {
         ...small,
         faults: ["pause"],
