@@ -175,10 +175,11 @@ async function driveLearner(first: Etcd & { readonly peerUrl: string }, client: 
   });
 }
 
-/** Rare ones: a snapshot that has come, and been heard of, and a read whose confirmation was late. */
+/** Rare ones: a snapshot that was received and reported, a failed proposal, and a read whose confirmation was late. */
 const fedBySimulator = [
   "etcd_network_snapshot_receive_success",
   "etcd_network_snapshot_send_success",
+  "etcd_server_proposals_failed_total",
   "etcd_server_slow_read_indexes_total",
 ];
 
@@ -191,7 +192,6 @@ test("every family is fed", async () => {
   // An isolated member soon needs a snapshot when the leader keeps a short log and does not read its WAL for it.
   const shortLog = { snapshotCount: 10, snapshotCatchupEntries: 5, walCatchUpBytesMax: 0 };
   const isolations = { seconds: 8, members: 3, faults: ["isolate"], faultIntervalMs: 1000 } as const;
-  // The first two seeds do it today.
   for (let seed = 16; seed < 40; seed++) {
     await simulate(drawOptions(seed, { ...shortLog, ...isolations }), { metrics: simulated });
     look(simulated);
