@@ -197,7 +197,8 @@ test("a follower catches up on more than its volume holds", async () => {
   for (let i = 0; i < 4; i++) await write(client, 4, `kept${i}`);
   for (let round = 0; round < 2; round++) {
     process.kill(follower.member.pid, "SIGSTOP");
-    for (let i = 0; i < 24; i++) await write(client, 2);
+    // Each write ends with a compaction, and the follower must end those as fast as it applies them.
+    for (let i = 0; i < 80; i++) await write(client, 2);
     const { header } = await client.kv.put("last", "");
     process.kill(follower.member.pid, "SIGCONT");
     await until("the last write", 120_000, async () => {

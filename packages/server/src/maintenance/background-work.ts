@@ -19,7 +19,7 @@ export interface BackgroundParts {
   readonly quarantine: { readonly hasFailedChecksum: boolean };
   /** Whether the next batch of a compaction has to wait for a commit. */
   throttleDeletions(): boolean;
-  /** Rows of one batch of a compaction, and the pause after each, so that requests come in between. */
+  /** Rows of one batch of a compaction, and the pause between batches, so that requests come in between. */
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
 }
@@ -56,29 +56,33 @@ export class BackgroundWork {
 
   /** A compaction was accepted. */
   compact(): void {
+    this.#compactAfter(this.#parts.compactionSleepMs);
+  }
+
+  #compactAfter(pauseMs: number): void {
     if (this.#compacting || this.#stopped) return;
-    const { clock, compactionSleepMs } = this.#parts;
     this.#compacting = true;
     this.#compaction ??= this.#begunNow();
-    clock.setTimer(compactionSleepMs, () => {
+    this.#parts.clock.setTimer(pauseMs, () => {
       this.#compacting = false;
       if (this.#stopped) return;
       // A step that met damage has left rows behind, so the compaction must not be finished. Nothing more is deleted from
       // a damaged database.
       const { quarantine, mvcc } = this.#parts;
       if (!quarantine.hasFailedChecksum && this.#parts.throttleDeletions()) return this.compact();
-      const isMoreLeft = quarantine.hasFailedChecksum ? undefined : untilDamage(() => this.#compactionStep());
-      if (isMoreLeft === true) this.compact();
-      else if (isMoreLeft === undefined) {
+      if (quarantine.hasFailedChecksum || untilDamage(() => this.#compactionStep()) === undefined) {
         this.#compaction = undefined;
         mvcc.close();
       }
     });
   }
 
-  /** Returns false when there is nothing left to be done. */
+  /**
+   * Does one step and schedules the next, if any. No pause follows the first or the last step of a compaction. A follower
+   * that catches up would otherwise queue small compactions faster than it ends them, and could fill its disk.
+   */
   #compactionStep(): boolean {
-    const { clock, machine, mvcc, metrics, compactionBatchLimit } = this.#parts;
+    const { clock, machine, mvcc, metrics, compactionBatchLimit, compactionSleepMs } = this.#parts;
     const { nextCompactionStep, counts } = mvcc;
     const { compactions } = counts;
     const startedAt = clock.now();
@@ -86,10 +90,13 @@ export class BackgroundWork {
     const endedAt = clock.now();
     const pauses = nextCompactionStep === "index" ? metrics.indexCompactionPauseMs : metrics.dbCompactionPauseMs;
     pauses.observe(endedAt - startedAt);
-    if (counts.compactions > compactions) {
+    const hasBegun = nextCompactionStep === "index" && mvcc.nextCompactionStep === "rows";
+    const hasEnded = counts.compactions > compactions;
+    if (hasEnded) {
       this.#compactionEnded(endedAt);
-      this.#compaction = isMoreLeft ? this.#begunNow() : undefined;
+      this.#compaction = undefined;
     }
+    if (isMoreLeft) this.#compactAfter(hasBegun || hasEnded ? 0 : compactionSleepMs);
     return isMoreLeft;
   }
 

@@ -1,0 +1,66 @@
+import { crc32c } from "@etcd-ts/api";
+import { Lessor, MemoryBackend, Mvcc } from "@etcd-ts/store";
+import { expect, test, vi } from "vitest";
+import { MemberMetrics } from "../metrics/member-metrics.js";
+import { FakeClock } from "../peers/testing/fake-clock.js";
+import { BackgroundWork } from "./background-work.js";
+
+/** Batches have 100 rows, and the pause is 10 ms. */
+function setUp() {
+  const clock = new FakeClock();
+  const backend = new MemoryBackend();
+  const lessor = new Lessor(backend, { ttlSecondsMin: 2 });
+  const mvcc = new Mvcc({ backend, leases: lessor, crc32c, hashesCompaction: () => false });
+  const work = new BackgroundWork({
+    ...{ clock, lessor, mvcc },
+    logger: { log: () => {} },
+    watchHub: { fetchWith: () => {} },
+    machine: mvcc,
+    metrics: new MemberMetrics({ extensive: false }),
+    quarantine: { hasFailedChecksum: false },
+    throttleDeletions: () => false,
+    compactionBatchLimit: 100,
+    compactionSleepMs: 10,
+  });
+  /** Queues a compaction that deletes so many rows. */
+  const compact = (rows) => {
+    const key = `key${mvcc.currentRevision()}`;
+    for (let i = 0; i <= rows; i++) {
+      const txn = mvcc.begin();
+      txn.put(key, Uint8Array.of(1), 0n);
+      mvcc.publish(txn);
+    }
+    mvcc.compact(mvcc.currentRevision());
+    work.compact();
+  };
+  return { clock, mvcc, compact };
+}
+
+test("queued compactions that are smaller than a batch end without pauses between them", async () => {
+  const { clock, mvcc, compact } = setUp();
+  for (let i = 0; i < 50; i++) compact(16);
+  await clock.advance(10);
+  expect(mvcc.counts).toMatchObject({ compactions: 50, compactedRows: 800 });
+});
+
+test("a large compaction pauses before each batch but the second", async () => {
+  const { clock, mvcc, compact } = setUp();
+  compact(450);
+  const rows = [];
+  for (let i = 0; i < 4; i++) {
+    await clock.advance(10);
+    rows.push(mvcc.counts.compactedRows);
+  }
+  expect(rows).toEqual([200, 300, 400, 450]);
+  expect(mvcc.compactionPending).toBe(false);
+});
+
+test("a compaction that cannot go on is tried once after each pause", async () => {
+  const { clock, mvcc, compact } = setUp();
+  compact(16);
+  const step = vi.spyOn(mvcc, "compactionStep").mockReturnValueOnce(true).mockReturnValueOnce(true);
+  await clock.advance(20);
+  expect(step).toHaveBeenCalledTimes(2);
+  await clock.advance(10);
+  expect(mvcc.counts.compactions).toBe(1);
+});
