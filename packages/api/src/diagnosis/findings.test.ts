@@ -256,3 +256,18 @@ test.each([
   const advice = JSON.stringify(remedyFor({ kind: "corrupt", memberId }, context));
   expect([advice.includes("member remove"), advice.includes("restore a backup")]).toEqual([isRemoved, !isRemoved]);
 });
+
+test.each([
+  ["unsupported", ["upgradeLearner"]],
+  ["waiting", ["repairWaiting", "restoreBackup"]],
+  ["no-healthy-peer", ["restoreBackup"]],
+] as const)("the only voter is never replaced when its repair is %s, with or without a leader", (repair, names) => {
+  for (const leader of ["0", "1"]) {
+    const voter = up("1", "2", { leader, isQuarantined: true, repair });
+    const state = stateOf([voter, { ...up("2", "1", { leader }), isLearner: true }]);
+    const findings = findingsIn(state, undefined);
+    expect(findings[0]?.kind).toBe(leader === "0" ? "noLeader" : "quarantined");
+    const steps = remedyFor(findings[0]!, { state, words: diagnosisWords, revision: 1, isAuthEnabled: false });
+    expect(steps).toEqual(names.map((name) => ({ text: diagnosisWords.steps[name], commands: [] })));
+  }
+});

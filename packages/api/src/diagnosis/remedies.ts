@@ -61,8 +61,11 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
     case "noQuorum":
       return quorumSteps(context, quorumOf(finding.voters) - finding.up);
     case "noLeader":
-    case "isolated":
+    case "isolated": {
+      const voter = onlyVoterOf(state);
+      if (voter?.probe.view?.isQuarantined === true) return quarantineSteps(context, voter);
       return [{ text: steps.checkPeers, commands: checks(context, state.members) }];
+    }
     case "noSpace":
       return [...reclaimSteps(context), { text: steps.disarm, commands: [run("alarm disarm")] }];
     case "nearQuota":
@@ -71,8 +74,8 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
       return disputeSteps(context);
     case "corrupt": {
       const member = state.members.find(({ id }) => id === finding.memberId);
-      // The only voter cannot be removed, and takes no copy from a learner.
-      const isAlone = state.members.length === 1 || state.members.every((each) => each === member || each.isLearner);
+      // The only voter cannot be removed.
+      const isAlone = state.members.length === 1 || (member !== undefined && member === onlyVoterOf(state));
       if (isAlone) return [{ text: steps.restoreBackup, commands: [] }];
       return [
         { text: steps.compareHashes, commands: [run("endpoint hashkv --write-out=table")] },
@@ -80,13 +83,8 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
         { text: steps.disarm, commands: [etcdctl(context, "alarm disarm", member)] },
       ];
     }
-    case "quarantined": {
-      const repair = finding.member.probe.view?.repair;
-      if (repair === "copying") return [{ text: steps.repairCopying, commands: [] }];
-      if (repair === "no-healthy-peer") return [{ text: steps.restoreBackup, commands: [] }];
-      const replace = replacementSteps(context, steps.replaceQuarantined, finding.member);
-      return repair === "waiting" ? [{ text: steps.repairWaiting, commands: [] }, ...replace] : replace;
-    }
+    case "quarantined":
+      return quarantineSteps(context, finding.member);
     case "unreachable":
       return [
         { text: steps.restart, commands: checks(context, [finding.member]) },
@@ -106,6 +104,23 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
     default:
       return [];
   }
+}
+
+function onlyVoterOf({ members }: ClusterState): ReportedMember | undefined {
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  return voters.length === 1 ? voters[0] : undefined;
+}
+
+function quarantineSteps(context: RemedyContext, member: ReportedMember): readonly Step[] {
+  const { steps } = context.words;
+  const repair = member.probe.view?.repair;
+  const restore = { text: steps.restoreBackup, commands: [] };
+  if (repair === "copying") return [{ text: steps.repairCopying, commands: [] }];
+  if (repair === "no-healthy-peer") return [restore];
+  const first = repair === "waiting" ? [{ text: steps.repairWaiting, commands: [] }] : [];
+  if (member !== onlyVoterOf(context.state))
+    return [...first, ...replacementSteps(context, steps.replaceQuarantined, member)];
+  return repair === "unsupported" ? [{ text: steps.upgradeLearner, commands: [] }] : [...first, restore];
 }
 
 function rivalSteps(words: DiagnosisWords, { kind, isHeld, memberId }: Rival): readonly string[] {

@@ -106,7 +106,9 @@ export const diagnosisWords = {
     correctRestoreIdentity:
       "Put the private key of a --backup-recipient into the --restore-identity-file, or remove that flag.",
     restoreBackup:
-      "There is no other member to copy the data from. Keep a copy of the data directory, and restore a backup or a snapshot. Without one, etcdutl salvage saves what is intact.",
+      "No other voter can supply the data. Stop all members, and run etcdutl salvage on all their data directories. If it lists losses, restore a backup or a snapshot instead if that loses less.",
+    upgradeLearner:
+      "The only voter is damaged, and its learners are Go etcd or an earlier release, which send no copy. Stop a learner and start this release on its data directory. The voter then repairs itself from it.",
     compareHashes: "Compare the members' hashes:",
     startMissingVoters:
       "Start the members that are down, with their data. If that gives a version a majority, the others repair themselves. To check them:",

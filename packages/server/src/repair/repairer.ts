@@ -48,7 +48,7 @@ const backlogCheckMs = 1000;
 
 const guide = "see docs/operations/corruption.md";
 const restore = `restore a backup ("etcdutl snapshot restore") or save what is intact ("etcdutl salvage"); ${guide}`;
-const replace = 'leave it running, since it still votes, and replace it by the steps that "etcdctl doctor" prints';
+const replace = 'leave it running, since it still votes, and follow the steps that "etcdctl doctor" prints';
 const accept = 'keep the data as they are ("etcdutl verify --accept-damage")';
 
 export class Repairer {
