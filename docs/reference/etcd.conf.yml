@@ -178,7 +178,7 @@ compact-hash-check-time: 60000000000
 # Revisions removed by one step of a compaction. 0 means 1000.
 compaction-batch-limit: 0
 
-# Pause between two batches of a compaction. 0 means 10ms.
+# Pause before a compaction and between its batches. 0 means 10ms.
 compaction-sleep-interval: 0
 
 # Time without events after which a watcher that requested it gets a progress notification. 0 means 10m.

@@ -248,18 +248,23 @@ test.each([
 });
 
 test.each([
-  ["the only voter is restored", "1", false],
+  ["the only voter is not removed", "1", false],
   ["its learner is replaced", "2", true],
 ])("under a CORRUPT alarm %s", (_, memberId, isRemoved) => {
   const members = [up("1", "2"), { ...up("2", "1"), isLearner: true }];
   const context = { state: stateOf(members), words: diagnosisWords, revision: 1, isAuthEnabled: false };
   const advice = JSON.stringify(remedyFor({ kind: "corrupt", memberId }, context));
-  expect([advice.includes("member remove"), advice.includes("restore a backup")]).toEqual([isRemoved, !isRemoved]);
+  expect([advice.includes("member remove"), advice.includes("from a healthy learner")]).toEqual([
+    isRemoved,
+    !isRemoved,
+  ]);
 });
 
 test.each([
-  ["unsupported", ["upgradeLearner"]],
-  ["waiting", ["repairWaiting", "restoreBackup"]],
+  // `doctor` often does not learn the state of the repair.
+  [undefined, ["useLearner", "restoreBackup"]],
+  ["unsupported", ["useLearner", "restoreBackup"]],
+  ["waiting", ["useLearner", "restoreBackup"]],
   ["no-healthy-peer", ["restoreBackup"]],
 ] as const)("the only voter is never replaced when its repair is %s, with or without a leader", (repair, names) => {
   for (const leader of ["0", "1"]) {

@@ -76,7 +76,7 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
       const member = state.members.find(({ id }) => id === finding.memberId);
       // The only voter cannot be removed.
       const isAlone = state.members.length === 1 || (member !== undefined && member === onlyVoterOf(state));
-      if (isAlone) return [{ text: steps.restoreBackup, commands: [] }];
+      if (isAlone) return onlyVoterSteps(context);
       return [
         { text: steps.compareHashes, commands: [run("endpoint hashkv --write-out=table")] },
         ...replacementSteps(context, steps.replaceCorrupt, member),
@@ -114,13 +114,17 @@ function onlyVoterOf({ members }: ClusterState): ReportedMember | undefined {
 function quarantineSteps(context: RemedyContext, member: ReportedMember): readonly Step[] {
   const { steps } = context.words;
   const repair = member.probe.view?.repair;
-  const restore = { text: steps.restoreBackup, commands: [] };
   if (repair === "copying") return [{ text: steps.repairCopying, commands: [] }];
-  if (repair === "no-healthy-peer") return [restore];
-  const first = repair === "waiting" ? [{ text: steps.repairWaiting, commands: [] }] : [];
-  if (member !== onlyVoterOf(context.state))
-    return [...first, ...replacementSteps(context, steps.replaceQuarantined, member)];
-  return repair === "unsupported" ? [{ text: steps.upgradeLearner, commands: [] }] : [...first, restore];
+  if (repair === "no-healthy-peer") return [{ text: steps.restoreBackup, commands: [] }];
+  if (member === onlyVoterOf(context.state)) return onlyVoterSteps(context);
+  const replace = replacementSteps(context, steps.replaceQuarantined, member);
+  return repair === "waiting" ? [{ text: steps.repairWaiting, commands: [] }, ...replace] : replace;
+}
+
+/** A learner comes first, whatever is known of it: it may have what a salvage loses, which cannot read Go's directories. */
+function onlyVoterSteps({ state, words: { steps } }: RemedyContext): readonly Step[] {
+  const texts = state.members.length > 1 ? [steps.useLearner, steps.restoreBackup] : [steps.restoreBackup];
+  return texts.map((text) => ({ text, commands: [] }));
 }
 
 function rivalSteps(words: DiagnosisWords, { kind, isHeld, memberId }: Rival): readonly string[] {

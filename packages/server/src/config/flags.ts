@@ -292,7 +292,7 @@ export const flags = {
   "compaction-batch-limit": { kind: "int", default: "0", file: "compaction-batch-limit", support: "full", group: "Features",
     help: "Revisions removed by one step of a compaction. 0 means 1000." },
   "compaction-sleep-interval": { kind: "duration", default: "0s", file: "compaction-sleep-interval", support: "full", group: "Features",
-    help: "Pause between two batches of a compaction. 0 means 10ms." },
+    help: "Pause before a compaction and between its batches. 0 means 10ms." },
   "peer-skip-client-san-verification": { kind: "bool", default: "false", file: "peer-transport-security.skip-client-san-verification", support: "full", group: "Features",
     help: "Do not check the host names of other members' client certificates." },
   "watch-progress-notify-interval": { kind: "duration", default: "0s", file: "watch-progress-notify-interval", support: "full", group: "Features",
