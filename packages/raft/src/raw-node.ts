@@ -410,6 +410,12 @@ export class RawNode {
     this.#raft.avoidsLeadership = avoids;
   }
 
+  /** @internal Makes a leader a follower in its term, as when it has lost its quorum. Not in etcd-io/raft. */
+  stepDown(): void {
+    const raft = this.#raft;
+    if (raft.state === RaftState.leader) raft.becomeFollower(raft.term, none);
+  }
+
   /** Overrides the election timeout drawn last, in ticks; for tests and simulators. */
   setElectionTimeout(ticks: number): void {
     this.#raft.randomizedElectionTimeout = ticks;

@@ -108,7 +108,7 @@ export const diagnosisWords = {
     restoreBackup:
       "No other voter can supply the data. Stop all members, and run etcdutl salvage on all their data directories. Restore its snapshot, or a backup if that loses less (docs/operations/corruption.md).",
     useLearner:
-      "The only voter repairs itself from a healthy learner, so start any that is down. Go etcd sends no copy: stop such a learner, and start this release on its data directory. Go on only if the voter is still damaged then.",
+      "The only voter may repair itself from a healthy learner, so start any that is down. Go etcd sends no copy: stop such a learner, and start this release on its data directory. Go on only if the voter is still damaged then.",
     compareHashes: "Compare the members' hashes:",
     startMissingVoters:
       "Start the members that are down, with their data. If that gives a version a majority, the others repair themselves. To check them:",

@@ -60,7 +60,7 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
     }
     return result(
       checkNames[finding.kind] ?? "members",
-      isCritical(finding) ? "critical" : "warning",
+      isCritical(finding, survey) ? "critical" : "warning",
       sentence(finding, state, words).trim() + (error ? ` The error was: ${error}.` : ""),
       ...steps,
     );
@@ -77,8 +77,9 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
 }
 
 /** Clients can use the other members while one is isolated. A leader without the backup ships nothing, and reports no lag. */
-function isCritical(finding: Finding): boolean {
+function isCritical(finding: Finding, { state }: Survey): boolean {
   const { kind } = finding;
+  if (kind === "quarantined") return state.members.every((other) => other === finding.member || other.isLearner);
   if (kind === "backupsDiffer") return finding.affectsLeader;
   if (kind === "backupNotRestored") return true;
   return (isSevere(kind) && kind !== "isolated") || kind === "backupLagging" || kind === "backupMissing";

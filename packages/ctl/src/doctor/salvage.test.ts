@@ -17,9 +17,9 @@ const running = (id, isQuarantined) => ({
   },
 });
 
-function resultsFor(probes, { given = [{ members: [] }], dataDirOf = () => undefined } = {}) {
+function resultsFor(probes, { given = [{ members: [] }], dataDirOf = () => undefined, voters = 3 } = {}) {
   const members = probes.map((probe, at) => ({
-    ...{ id: `${at + 1}`, name: `m${at + 1}`, peerUrls: [], clientUrls: [], isLearner: false, probe },
+    ...{ id: `${at + 1}`, name: `m${at + 1}`, peerUrls: [], clientUrls: [], isLearner: at >= voters, probe },
   }));
   const state = { members, servedBy: "1", alarms: [] };
   const commandLineOf = (member) => dataDirOf(member) && { flags: [], dataDir: dataDirOf(member) };
@@ -72,4 +72,13 @@ test("one healthy member needs no salvage", () => {
 test("members that refuse to start get the command too", () => {
   const given = ["a", "b", "c"].map((endpoint) => ({ endpoint, error: "connection refused" }));
   expect(stepsFor([], { given })).toMatch(withVariables);
+});
+
+test.each([
+  [1, "critical"],
+  [3, "warning"],
+])("a quarantined member among %d voters is reported as %s", (voters, severity) => {
+  const probes = [running("1", true), running("2", false), running("3", false)];
+  const finding = resultsFor(probes, { voters }).find(({ message }) => message.includes("is quarantined"));
+  expect(finding?.severity).toBe(severity);
 });

@@ -23,7 +23,7 @@ export function checkAllDamaged(survey: Survey, context: RemedyContext): CheckRe
 /** What to do about the members that have not given their state. */
 function stepsToHealthyData({ state, given }: Survey): readonly string[] {
   const start = (names: string): string =>
-    `Start ${names} first: the damaged members repair themselves from one that is healthy.`;
+    `Start ${names} first: the damaged members repair themselves from one that is healthy. If they do not, run doctor again.`;
   const silent = state.members.filter(({ probe }) => probe.view === undefined);
   // A member without its database does not know the others.
   if (silent.length === 0)

@@ -238,6 +238,7 @@ export class MemberRuntime {
       moveLeader: (to, done) => this.consensus.leadership.moveLeader(to, done),
       raiseCorrupt: (done) => this.ownRequests.raiseCorrupt(memberId, done),
       avoidLeadership: (avoids) => this.#parts.raft.avoidLeadership(avoids),
+      stepDown: () => this.#parts.raft.stepDown(),
     });
   }
 

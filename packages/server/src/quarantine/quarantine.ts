@@ -35,6 +35,7 @@ export interface QuarantinePorts {
   raiseCorrupt(done: () => void): void;
   /** See `RawNode.avoidLeadership`. */
   avoidLeadership?(avoids: boolean): void;
+  stepDown?(): void;
 }
 
 /** How often a quarantined member looks whether it leads. */
@@ -176,6 +177,12 @@ export class Quarantine {
       for (const listener of this.#listeners) listener();
       this.#check();
     });
+  }
+
+  /** A copy has arrived, which a leader cannot install. With another voter, it hands over by itself. */
+  stepDownIfAlone(): void {
+    const { memberId, isLeader, progress, stepDown } = this.#ports;
+    if (isLeader() && progress().every(({ id, isLearner }) => id === memberId || isLearner)) stepDown?.();
   }
 
   stop(): void {

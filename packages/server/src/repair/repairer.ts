@@ -206,8 +206,9 @@ export class Repairer {
 
   /** Why the copy cannot be installed; undefined when it can be, in this event-loop iteration. */
   async #awaitInstallable(copy: CopyPosition): Promise<string | undefined> {
-    const { clock, installer } = this.#member;
+    const { clock, installer, quarantine } = this.#member;
     for (const deadline = clock.now() + installMsMax; this.#isNeeded; await this.#sleep(pollMs)) {
+      quarantine.stepDownIfAlone();
       const obstacle = this.#member.isLeader ? "this member still leads" : installer.obstacleTo(copy);
       if (obstacle === undefined || clock.now() >= deadline) return obstacle;
     }
