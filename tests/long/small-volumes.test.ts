@@ -197,8 +197,9 @@ test("a follower catches up on more than its volume holds", async () => {
   for (let i = 0; i < 4; i++) await write(client, 4, `kept${i}`);
   for (let round = 0; round < 2; round++) {
     process.kill(follower.member.pid, "SIGSTOP");
-    // Each write ends with a compaction, and the follower must end those as fast as it applies them.
-    for (let i = 0; i < 80; i++) await write(client, 2);
+    // Each write ends with a compaction, and the follower must end those as fast as it applies them. All of them fit in
+    // the leader's log in memory, because the follower has no room for a snapshot.
+    for (let i = 0; i < 192; i++) await write(client, 0.25);
     const { header } = await client.kv.put("last", "");
     process.kill(follower.member.pid, "SIGCONT");
     await until("the last write", 120_000, async () => {

@@ -24,6 +24,9 @@ export interface BackgroundParts {
   readonly compactionSleepMs: number;
 }
 
+/** How long steps of compactions may follow each other before the event loop does other work. */
+const compactionSliceMs = 2;
+
 export class BackgroundWork {
   readonly #parts: BackgroundParts;
   readonly #watchFetches = new Fetches({ flow: memberFlow });
@@ -70,7 +73,7 @@ export class BackgroundWork {
       // a damaged database.
       const { quarantine, mvcc } = this.#parts;
       if (!quarantine.hasFailedChecksum && this.#parts.throttleDeletions()) return this.compact();
-      if (quarantine.hasFailedChecksum || untilDamage(() => this.#compactionStep()) === undefined) {
+      if (quarantine.hasFailedChecksum || untilDamage(() => this.#compactionSlice()) === undefined) {
         this.#compaction = undefined;
         mvcc.close();
       }
@@ -78,11 +81,21 @@ export class BackgroundWork {
   }
 
   /**
-   * Does one step and schedules the next, if any. No pause follows the first or the last step of a compaction. A follower
+   * Does steps and schedules the next, if any. No pause follows the first or the last step of a compaction. A follower
    * that catches up would otherwise queue small compactions faster than it ends them, and could fill its disk.
    */
-  #compactionStep(): boolean {
-    const { clock, machine, mvcc, metrics, compactionBatchLimit, compactionSleepMs } = this.#parts;
+  #compactionSlice(): boolean {
+    const { clock, compactionSleepMs, throttleDeletions } = this.#parts;
+    const endMs = clock.now() + compactionSliceMs;
+    let next = this.#compactionStep();
+    while (next === "step" && clock.now() < endMs && !throttleDeletions()) next = this.#compactionStep();
+    if (next !== "nothing") this.#compactAfter(next === "step" ? 0 : compactionSleepMs);
+    return next !== "nothing";
+  }
+
+  /** Returns what follows the step. */
+  #compactionStep(): "step" | "pause" | "nothing" {
+    const { clock, machine, mvcc, metrics, compactionBatchLimit } = this.#parts;
     const { nextCompactionStep, counts } = mvcc;
     const { compactions } = counts;
     const startedAt = clock.now();
@@ -94,10 +107,10 @@ export class BackgroundWork {
     const hasEnded = counts.compactions > compactions;
     if (hasEnded) {
       this.#compactionEnded(endedAt);
-      this.#compaction = undefined;
+      this.#compaction = isMoreLeft ? this.#begunNow() : undefined;
     }
-    if (isMoreLeft) this.#compactAfter(hasBegun || hasEnded ? 0 : compactionSleepMs);
-    return isMoreLeft;
+    if (!isMoreLeft) return "nothing";
+    return hasBegun || hasEnded ? "step" : "pause";
   }
 
   #begunNow(): { readonly beganMs: number; readonly rowsBefore: number } {
