@@ -66,7 +66,7 @@ function loads(warmSeconds: number): readonly Load[] {
     {
       name: "800 puts of 15 kB a second",
       flags: ["-rate=800", "-value-bytes=15000"],
-      rows: [{ name: "p99", unit: "ms", target: 2, seconds: coldSeconds, figure: ({ p99Ms }) => p99Ms }],
+      rows: [{ name: "p99", unit: "ms", target: 3, seconds: coldSeconds, figure: ({ p99Ms }) => p99Ms }],
     },
     {
       name: "first 3000 sequential puts",

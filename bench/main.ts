@@ -21,6 +21,9 @@
  *   --greedy-scale F multiplies the callers, keys, watchers and waiters of the rows "fairness", which run once (1)
  *   --no-ceiling     leaves out the generator's own rate against the null server
  *
+ * `--only ordinary` measures the load of a small Kubernetes; it needs Go. Its parts are ordinary-start, ordinary-steady (five
+ * and a half minutes for each run and server), ordinary-container (needs root) and ordinary-messages (needs `ss`).
+ *
  * `--only cluster-writes` measures puts through etcd's Go client and all endpoints of three members; it needs Go. Each run
  * starts a new cluster, and `--seconds` is the time that is measured after the first 20 s.
  *
@@ -53,6 +56,7 @@ import { measureFailover } from "./failover.js";
 import { type FairnessRow, fairnessLoads, measureFairness, missedTargets, renderFairness } from "./fairness.js";
 import { isLarge, measureLarge } from "./large/measure.js";
 import { mountSlowDisk } from "./large/slow-disk.js";
+import { measureOrdinary } from "./ordinary.js";
 import { measureQuiet } from "./quiet.js";
 import { type Group, groups, type Row } from "./rows.js";
 import { measureSdk, sdkRowNames } from "./sdk.js";
@@ -149,6 +153,7 @@ if (large.length > 0) {
   const size = { gigabytes, history: values.history, loadSeconds: options.seconds * 10 };
   lines.push(...(await measureLarge({ ...options, ...size, only: large })));
 }
+await measureOrdinary(options, isWanted, add);
 for (const group of groups) {
   const rows = group.rows.filter((row) => isWanted(row.name, group.name));
   if (rows.length > 0) await measureGroup(group, rows);

@@ -20,7 +20,10 @@ export interface Line {
   readonly ratio: number;
   /** An earlier release, and ours divided by it. */
   readonly previous?: Figures & { readonly ratio: number };
+  /** For the ratio to the peer. */
   readonly target?: number;
+  /** The most that our own value may be, for a count or a size that does not depend on the machine's speed. */
+  readonly limit?: number;
   /** Whether a lower ratio is the better one. */
   readonly lessIsBetter: boolean;
   /** The generator's own rate against the null server; it must be twice the rate measured. */
@@ -39,6 +42,7 @@ export function isCalm({ stallMs }: Line): boolean {
 
 /** Whether the target is met, if there is one. */
 export function isMet(line: Line): boolean {
+  if (line.limit !== undefined) return line.ours.value <= line.limit;
   const isUncompared = Number.isNaN(line.ratio) && Number.isNaN(line.peer.value);
   if (line.target === undefined || isUncompared) return true;
   return line.lessIsBetter ? line.ratio <= line.target : line.ratio >= line.target;
@@ -98,7 +102,7 @@ function cells(line: Line): string[] {
     `${figure(ours.value)} ${line.unit}`,
     `${figure(peer.value)} ${line.unit}`,
     Number.isNaN(line.ratio) ? "" : line.ratio.toFixed(2),
-    line.target === undefined ? "" : `${line.lessIsBetter ? "≤" : "≥"} ${line.target}`,
+    targetText(line),
     isMet(line) ? "" : "missed",
     previous === undefined ? "" : `${figure(previous.value)} ${line.unit}`,
     Number.isFinite(previous?.ratio) ? optional(previous?.ratio, 2) : "",
@@ -110,6 +114,11 @@ function cells(line: Line): string[] {
     headroom === undefined ? "" : `${headroom.toFixed(1)}${headroom < 2 ? " (low)" : ""}`,
     line.stallMs === undefined ? "" : `${line.stallMs.toFixed(1)}${isCalm(line) ? "" : " (high)"}`,
   ];
+}
+
+function targetText({ target, limit, unit, lessIsBetter }: Line): string {
+  if (limit !== undefined) return `ours ≤ ${limit} ${unit}`.trimEnd();
+  return target === undefined ? "" : `${lessIsBetter ? "≤" : "≥"} ${target}`;
 }
 
 function figure(value: number): string {

@@ -225,8 +225,17 @@ export class Member {
   }
 
   rssBytes(): number {
+    return this.#statusBytes("VmRSS");
+  }
+
+  /** The resident memory that is not a file's, and that the kernel therefore cannot take back. */
+  anonymousBytes(): number {
+    return this.#statusBytes("RssAnon");
+  }
+
+  #statusBytes(field: string): number {
     const status = readFileSync(`/proc/${this.pid}/status`, "latin1");
-    return Number(/^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1] ?? 0) * 1024;
+    return Number(new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(status)?.[1] ?? 0) * 1024;
   }
 
   /** The end of what the process wrote, for messages. */

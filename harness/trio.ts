@@ -26,7 +26,7 @@ export class Trio {
     const starting = places.map(({ name, port }) => {
       const url = `http://127.0.0.1:${port}`;
       const urls = ["--listen-peer-urls", url, "--initial-advertise-peer-urls", url, "--initial-cluster", cluster];
-      return Member.start({ ...options, name, flags: [...urls, ...(options.flags ?? [])] });
+      return Member.start({ ...options, name, peerPort: port, flags: [...urls, ...(options.flags ?? [])] });
     });
     const started = await Promise.allSettled(starting);
     const members = started.flatMap((outcome) => (outcome.status === "fulfilled" ? [outcome.value] : []));

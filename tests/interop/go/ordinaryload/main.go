@@ -1,0 +1,215 @@
+// Command ordinaryload is the load of a small Kubernetes, for the benchmark (bench/ordinary.ts). It uses Go's client in
+// its default configuration, and prints one line of JSON for each phase.
+//
+//	ordinaryload [-periods 1] ENDPOINT...
+//
+// The first phase stores 15,000 random values of 3 kB in transactions of 100. Each later one is a period of 20 s with
+// 100 guarded updates and 100 gets a second, a watch with previous values, a list of all keys in pages of 500 every
+// 5 s, and a compaction every 14 s. A call that fails, or gives a wrong response, ends the program with an error.
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+)
+
+const (
+	prefix     = "/registry/pods/"
+	keys       = 15_000
+	valueBytes = 3000
+	txnPuts    = 100
+	pageKeys   = 500
+	period     = 20 * time.Second
+	timeout    = 30 * time.Second
+)
+
+var periods = flag.Int("periods", 1, "periods of 20 s that follow the storing of the values")
+
+type phase struct {
+	Ms          float64 `json:"ms"`
+	UpdateP99Ms float64 `json:"updateP99Ms"`
+	GetP99Ms    float64 `json:"getP99Ms"`
+	// The median of the lists that ended in this period.
+	ListMs float64 `json:"listMs"`
+}
+
+// Latencies count from when a call was due, however slow the server is.
+type latencies struct {
+	mutex sync.Mutex
+	ms    []float64
+}
+
+func (l *latencies) add(due time.Time) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.ms = append(l.ms, msSince(due))
+}
+
+// Returns a percentile of the latencies since the last call.
+func (l *latencies) take(percent int) float64 {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	ms := l.ms
+	if l.ms = nil; len(ms) == 0 {
+		log.Fatal("no call of one kind ended in a whole period")
+	}
+	slices.Sort(ms)
+	return ms[len(ms)*percent/100]
+}
+
+type load struct {
+	client               *clientv3.Client
+	revisions            [keys]atomic.Int64
+	updates, gets, lists latencies
+	updated, watched     atomic.Int64
+	compactAt            atomic.Int64
+}
+
+func main() {
+	flag.Parse()
+	client, err := clientv3.New(clientv3.Config{Endpoints: flag.Args(), Logger: zap.NewNop()})
+	must(err)
+	l := &load{client: client}
+	output := json.NewEncoder(os.Stdout)
+	began := time.Now()
+	l.fill()
+	must(output.Encode(phase{Ms: msSince(began)}))
+
+	began = time.Now()
+	go l.watch()
+	go every(began, 10*time.Millisecond, l.update)
+	go every(began.Add(5*time.Millisecond), 10*time.Millisecond, l.get)
+	go every(began, 5*time.Second, l.list)
+	go every(began, 14*time.Second, l.compact)
+	for i := range *periods {
+		updated := l.updated.Load()
+		time.Sleep(time.Until(began.Add(time.Duration(i+1) * period)))
+		if watched := l.watched.Load(); watched < updated {
+			log.Fatalf("the watch has %d events a period after %d updates", watched, updated)
+		}
+		must(output.Encode(phase{period.Seconds() * 1000, l.updates.take(99), l.gets.take(99), l.lists.take(50)}))
+	}
+}
+
+// The keys are written in another order than they sort in.
+func key(number int) string {
+	id := uint32(number) * 0x9e3779b1
+	return fmt.Sprintf("%snamespace-%02x/pod-%08x", prefix, id>>26, id)
+}
+
+func value() string {
+	bytes := make([]byte, valueBytes)
+	rand.Read(bytes)
+	return string(bytes)
+}
+
+func (l *load) do(op clientv3.Op) clientv3.OpResponse {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	response, err := l.client.Do(ctx, op)
+	must(err)
+	return response
+}
+
+func (l *load) fill() {
+	for first := 0; first < keys; first += txnPuts {
+		puts := make([]clientv3.Op, txnPuts)
+		for i := range puts {
+			puts[i] = clientv3.OpPut(key(first+i), value())
+		}
+		revision := l.do(clientv3.OpTxn(nil, puts, nil)).Txn().Header.Revision
+		for i := range puts {
+			l.revisions[first+i].Store(revision)
+		}
+	}
+}
+
+func (l *load) update(count int, due time.Time) {
+	number := count * 1_000_003 % keys
+	name := key(number)
+	guard := []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(name), "=", l.revisions[number].Load())}
+	response := l.do(clientv3.OpTxn(guard, []clientv3.Op{clientv3.OpPut(name, value())}, []clientv3.Op{clientv3.OpGet(name)})).Txn()
+	if !response.Succeeded {
+		log.Fatalf("the guard of %s failed", name)
+	}
+	l.revisions[number].Store(response.Header.Revision)
+	l.updated.Add(1)
+	l.updates.add(due)
+}
+
+func (l *load) get(count int, due time.Time) {
+	number := (count*7_368_787 + 1) % keys
+	written := l.revisions[number].Load()
+	kvs := l.do(clientv3.OpGet(key(number))).Get().Kvs
+	if len(kvs) != 1 || kvs[0].ModRevision < written || len(kvs[0].Value) != valueBytes {
+		log.Fatalf("a get of %s is missing or stale", key(number))
+	}
+	l.gets.add(due)
+}
+
+// All pages are read at the revision of the first, as Kubernetes does.
+func (l *load) list(_ int, due time.Time) {
+	end := clientv3.WithRange(clientv3.GetPrefixRangeEnd(prefix))
+	seen, revision := 0, int64(0)
+	for from, more := prefix, true; more; {
+		page := l.do(clientv3.OpGet(from, end, clientv3.WithLimit(pageKeys), clientv3.WithRev(revision))).Get()
+		if revision == 0 {
+			revision = page.Header.Revision
+		}
+		seen += len(page.Kvs)
+		from, more = string(page.Kvs[len(page.Kvs)-1].Key)+"\x00", page.More
+	}
+	if seen != keys {
+		log.Fatalf("a list has %d of %d keys", seen, keys)
+	}
+	l.lists.add(due)
+}
+
+// Keeps one interval of history.
+func (l *load) compact(int, time.Time) {
+	if revision := l.compactAt.Swap(l.do(clientv3.OpGet("x")).Get().Header.Revision); revision > 0 {
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		defer cancel()
+		_, err := l.client.Compact(ctx, revision)
+		must(err)
+	}
+}
+
+func (l *load) watch() {
+	from := clientv3.WithRev(l.revisions[keys-1].Load() + 1)
+	for response := range l.client.Watch(context.Background(), prefix, clientv3.WithPrefix(), clientv3.WithPrevKV(), from) {
+		must(response.Err())
+		l.watched.Add(int64(len(response.Events)))
+	}
+}
+
+// Each call begins on schedule, even if the one before it has not ended.
+func every(first time.Time, interval time.Duration, call func(count int, due time.Time)) {
+	for count := 0; ; count++ {
+		due := first.Add(time.Duration(count) * interval)
+		time.Sleep(time.Until(due))
+		go call(count, due)
+	}
+}
+
+func msSince(then time.Time) float64 {
+	return time.Since(then).Seconds() * 1000
+}
+
+func must(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
