@@ -54,6 +54,11 @@ export interface Config {
   readonly skipCommitResponses?: boolean;
   /** @deprecated Use `skipCommitResponses`. */
   readonly skipCommitAnswers?: boolean;
+  /**
+   * @internal Saves messages by the rules of docs/internals/peer-messages.md, which etcd-io/raft does not have. The
+   * application should call `RawNode.askAllVoters` when a read is not confirmed soon, or it waits for the next heartbeat.
+   */
+  readonly thrifty?: boolean;
   /** Let configuration changes into the log that the current configuration seems to forbid. */
   readonly disableConfChangeValidation?: boolean;
   /** A leader that a configuration change removes or demotes steps down. */
@@ -84,6 +89,7 @@ export function completeConfig(config: Config): CompleteConfig {
     readOnlyOption: config.readOnlyOption ?? "safe",
     disableProposalForwarding: config.disableProposalForwarding ?? false,
     skipCommitResponses: config.skipCommitResponses ?? config.skipCommitAnswers ?? false,
+    thrifty: config.thrifty ?? false,
     disableConfChangeValidation: config.disableConfChangeValidation ?? false,
     stepDownOnRemoval: config.stepDownOnRemoval ?? false,
   };

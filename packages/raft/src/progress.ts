@@ -32,6 +32,9 @@ export class Progress {
   hold: Hold = "nothing";
   /** Highest commit index in flight to the follower. */
   #sentCommit = 0;
+  /** The last entry that had been sent at the latest heartbeat, and at the one before it. */
+  #sentAtBeat = 0;
+  #sentAtEarlierBeat = 0;
 
   constructor(
     id: NodeId,
@@ -53,6 +56,8 @@ export class Progress {
     copy.flowPaused = this.flowPaused;
     copy.hold = this.hold;
     copy.#sentCommit = this.#sentCommit;
+    copy.#sentAtBeat = this.#sentAtBeat;
+    copy.#sentAtEarlierBeat = this.#sentAtEarlierBeat;
     return copy;
   }
 
@@ -74,6 +79,17 @@ export class Progress {
   isHeld(lastIndex: number): boolean {
     if (this.hold === "nothing" || this.state !== "replicate") return false;
     return this.hold === "appends" || this.next > lastIndex;
+  }
+
+  /** Notes that a heartbeat interval has ended. */
+  beat(): void {
+    this.#sentAtEarlierBeat = this.#sentAtBeat;
+    this.#sentAtBeat = this.next - 1;
+  }
+
+  /** Whether it was sent all entries up to `lastIndex`, and has left none unacknowledged for a whole heartbeat interval. */
+  isDueToAcknowledge(lastIndex: number): boolean {
+    return this.state === "replicate" && this.next > lastIndex && this.match >= this.#sentAtEarlierBeat;
   }
 
   /** The commit index for the next append, when the leader's is `committed`. */

@@ -228,10 +228,11 @@ export class Raft {
     }
   }
 
-  broadcastHeartbeat(): void {
+  /** Sends a heartbeat to all other nodes, or to those among `only`. */
+  broadcastHeartbeat(only?: readonly NodeId[]): void {
     const context = this.readOnly.heartbeatContext();
     for (const progress of this.tracker.progress) {
-      if (progress.id === this.id) continue;
+      if (progress.id === this.id || only?.includes(progress.id) === false) continue;
       // A follower must not learn of a commit index that its log may not have reached.
       const commit = Math.min(progress.match, this.log.committed);
       this.send({ type: MessageType.heartbeat, to: progress.id, commit, context });

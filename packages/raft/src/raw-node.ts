@@ -191,7 +191,21 @@ export class RawNode {
    */
   readIndex(context: Uint8Array): void {
     const entry: Entry = { type: EntryType.normal, term: 0, index: 0, data: context };
-    this.#raft.step(createMessage({ type: MessageType.readIndex, entries: [entry] }));
+    // A request has no term of its own, because it may be forwarded. Other implementations ignore its `logTerm`.
+    const logTerm = this.#raft.config.thrifty ? this.#raft.term : 0;
+    this.#raft.step(createMessage({ type: MessageType.readIndex, logTerm, entries: [entry] }));
+  }
+
+  /** @internal Whether a read waits for the quorum that a `thrifty` leader has chosen, while other voters could confirm it. */
+  get hasUnaskedVoters(): boolean {
+    return this.#raft.readOnly.hasUnaskedVoters;
+  }
+
+  /** @internal Asks all voters to confirm such a read. */
+  askAllVoters(): void {
+    if (!this.hasUnaskedVoters) return;
+    this.#raft.readOnly.askedOfSome = 0;
+    this.#raft.broadcastHeartbeat();
   }
 
   /** Whether a snapshot from the leader was taken and is not yet persisted and applied. */

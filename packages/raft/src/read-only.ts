@@ -17,6 +17,16 @@ export class ReadOnly {
   #confirmed = 0;
   readonly #acknowledged: Map<NodeId, number> = new Map();
 
+  /** The nodes that confirmed the last read, and so are likely to respond first to the next heartbeat. */
+  lastQuorum: readonly NodeId[] = [];
+  /** The position of the last read for which not all voters have been sent a heartbeat; 0 for none. */
+  askedOfSome = 0;
+
+  /** Whether a read waits, although there are voters that have not been asked to confirm it. */
+  get hasUnaskedVoters(): boolean {
+    return this.askedOfSome > this.#confirmed;
+  }
+
   get pendingCount(): number {
     return this.#pending.length;
   }
@@ -52,6 +62,7 @@ export class ReadOnly {
     if (confirmed <= this.#confirmed) return [];
     const reads = this.#pending.splice(0, confirmed - this.#confirmed);
     this.#confirmed += reads.length;
+    this.lastQuorum = [...this.#acknowledged.keys()].filter((id) => (this.#acknowledged.get(id) ?? 0) >= confirmed);
     return reads;
   }
 }

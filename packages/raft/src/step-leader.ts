@@ -13,6 +13,7 @@ const maxPendingReads = 1 << 16;
 export function stepLeader(raft: Raft, message: Message): StepRefusal | undefined {
   switch (message.type) {
     case MessageType.beat:
+      for (const progress of raft.tracker.progress) progress.beat();
       raft.broadcastHeartbeat();
       return undefined;
     case MessageType.checkQuorum:
@@ -200,8 +201,10 @@ function lastPossibleMatch(raft: Raft, index: number, term: number): number {
 function handleHeartbeatResp(raft: Raft, progress: Progress, { context }: Message): void {
   progress.recentActive = true;
   progress.flowPaused = false;
+  const lastIndex = raft.log.lastIndex();
+  const isOnItsWay = raft.config.thrifty && progress.isDueToAcknowledge(lastIndex);
   // Also when the window is full: the empty append that goes then finds out whether all of it was lost.
-  if (progress.match < raft.log.lastIndex() || progress.state === "probe") raft.sendAppend(progress);
+  if ((progress.match < lastIndex && !isOnItsWay) || progress.state === "probe") raft.sendAppend(progress);
   if (raft.config.readOnlyOption !== "safe" || context === undefined) return;
   const position = raft.readOnly.position(context);
   if (position !== undefined) confirmReads(raft, progress.id, position);
@@ -229,14 +232,25 @@ function readIndex(raft: Raft, message: Message): void {
 }
 
 function confirmAndRespond(raft: Raft, message: Message): void {
+  const { tracker, config, readOnly } = raft;
   const index = raft.log.committed;
-  if (raft.tracker.isOnlyVoter(raft.id) || raft.config.readOnlyOption === "lease-based") {
+  if (tracker.isOnlyVoter(raft.id) || config.readOnlyOption === "lease-based" || confirmsItself(raft, message)) {
     raft.respondToRead(message, index);
     return;
   }
-  const position = raft.readOnly.add({ request: message, index });
+  const position = readOnly.add({ request: message, index });
   confirmReads(raft, raft.id, position);
-  raft.broadcastHeartbeat();
+  const asked = config.thrifty && tracker.isQuorum(readOnly.lastQuorum) ? readOnly.lastQuorum : undefined;
+  readOnly.askedOfSome = asked === undefined ? 0 : position;
+  raft.broadcastHeartbeat(asked);
+}
+
+/**
+ * A follower's request shows, as a heartbeat response would, that the follower was in this term after the reads of that
+ * request began. It shows nothing about other reads, which may have begun after it was sent.
+ */
+function confirmsItself(raft: Raft, { from, logTerm }: Message): boolean {
+  return raft.config.thrifty && logTerm === raft.term && raft.tracker.isQuorum([raft.id, from]);
 }
 
 function confirmReads(raft: Raft, id: Progress["id"], position: number): void {

@@ -89,6 +89,10 @@ export class ProgressTracker {
     return this.#quorumValue((progress) => acknowledged.get(progress.id) ?? 0);
   }
 
+  isQuorum(ids: readonly NodeId[]): boolean {
+    return this.#quorumValue((progress) => (ids.includes(progress.id) ? 1 : 0)) > 0;
+  }
+
   #quorumValue(value: (progress: Progress) => number): number {
     const incoming = this.#halfValue(this.#voters, value);
     return this.#outgoing.length === 0 ? incoming : Math.min(incoming, this.#halfValue(this.#outgoing, value));

@@ -48,6 +48,8 @@ interface Wire {
 
 /** All machines' connections. Machines are known by the host part of their URLs. */
 export class SimNetworkFabric {
+  /** The writes to all streams so far. On a real network each is a write to a socket. */
+  streamWrites = 0;
   readonly world: World;
   readonly #random: SimRandom;
   /**
@@ -436,6 +438,7 @@ class Stream {
       this.break();
       return true;
     }
+    this.#fabric.streamWrites++;
     this.#unreadBytes += bytes.length;
     this.#deliver(() => this.#arrive(() => this.#read(bytes)));
     this.#blocked = this.#unreadBytes > unreadBytesMax;

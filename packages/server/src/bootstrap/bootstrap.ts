@@ -296,6 +296,7 @@ function makeRaft(env: Env, config: MemberConfig, opened: OpenedLog, memberLimit
     checkQuorum: true,
     preVote: config.preVote,
     skipCommitResponses: true,
+    thrifty: true,
   });
   if (opened.bootstrapPeers !== undefined) raft.bootstrap(opened.bootstrapPeers);
   return raft;

@@ -270,6 +270,7 @@ export class Consensus {
   #makeLoop(): RaftLoop {
     const { raft, log, wal, clock, logger, settings } = this.#parts;
     const ports = this.#ports;
+    const { heldMsMax, quietAfterMs } = settings.pacing;
     return new RaftLoop({
       raft,
       log,
@@ -296,6 +297,7 @@ export class Consensus {
         snapshotPersisted: (snapshot, installed) => ports.install(snapshot, installed),
         send: (messages) => ports.send(this.#campaigns.failover.marked(messages)),
         holdsProposals: () => this.#campaigns.failover.holdsProposals,
+        isAwaited: () => heldMsMax === 0 || this.#proposals.count > 0 || ports.isObserved(quietAfterMs),
         bindsProposals: (leader) => ports.supportsRetries(leader) === true,
         forwarding: (proposals) => this.#proposals.forwarding(proposals),
         appending: (from, proposals) => this.retries.screen(from, proposals),

@@ -7,7 +7,7 @@
  * reports that in its heartbeat responses. Go members never do, and get everything at once.
  *
  * Nothing is held beyond the end of a period, which bounds the delay when a follower in the quorum fails.
- * See docs/internals/consensus.md.
+ * See docs/internals/peer-messages.md.
  */
 
 import { type Message, MessageType, type NodeId, type RawNode } from "@etcd-ts/raft";

@@ -88,6 +88,8 @@ export interface ConsensusPorts {
   /** Watch events since the start, one for each watcher that got it. */
   eventsTotal(): number;
   watcherCount(): number;
+  /** Whether there is a watcher, or a serializable read has come within so many milliseconds. */
+  isObserved(withinMs: number): boolean;
   /** See `RaftLoopEvents.isDiskBusy`. */
   isDiskBusy(): boolean;
   /** The member cannot go on. */

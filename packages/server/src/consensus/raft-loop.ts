@@ -37,11 +37,12 @@ import {
   type SoftState,
   type StepRefusal,
 } from "@etcd-ts/raft";
-import type { Clock, Logger } from "../env.js";
+import type { Clock, Logger, Timer } from "../env.js";
 import { boundProposal } from "../retries/peer-messages.js";
 import { inLoopBytesMax } from "../storage/wal/wal.js";
 import { type AppendWork, takeAppendWork, writesOf, writtenBytes } from "./append-work.js";
 import { coalesce } from "./coalesce.js";
+import { CommitNotices, unawaitedResponse } from "./commit-notices.js";
 import { DiskStall } from "./disk-stall.js";
 import { ForwardedProposals } from "./forwarded-proposals.js";
 import { LoopInvariants } from "./invariants.js";
@@ -97,6 +98,8 @@ export interface RaftLoopEvents {
   failed(error: Error): void;
   /** Whether proposals should wait although a leader is known. `poke` must follow when that ends. */
   holdsProposals?(): boolean;
+  /** Whether clients wait for what this member applies next, apart from linearizable reads, which the leader hears of. */
+  isAwaited?(): boolean;
   /** Called first in each iteration, so that waiting reads can start a ReadIndex round. Returns their number. */
   beforeIteration(): number;
   /** Whether reads are waiting for a round that could start now. */
@@ -135,6 +138,9 @@ export interface PendingProposal {
   isBound: boolean;
 }
 
+/** A read that the chosen quorum has not confirmed after this long is sent to all voters. */
+const askAllAfterMs = 5;
+
 export class RaftLoop {
   readonly #raft: RawNode;
   readonly #log: DurableLog;
@@ -159,6 +165,8 @@ export class RaftLoop {
   #softState: SoftState = { lead: none, raftState: RaftState.follower };
   readonly #stall: DiskStall;
   readonly #pacing: Pacing;
+  readonly #notices: CommitNotices;
+  #askAllTimer: Timer | undefined;
   readonly #invariants: LoopInvariants;
   readonly #place = new WritePlace();
   /** The reads whose round began in this iteration. */
@@ -180,6 +188,7 @@ export class RaftLoop {
     const { raft, clock } = options;
     this.#invariants = new LoopInvariants(raft.basicStatus().hardState);
     this.#pacing = new Pacing({ raft, clock, released: () => this.#pokeIfNeeded() }, options.pacing);
+    this.#notices = new CommitNotices({ clock, send: (notices) => this.#send(notices) }, options.pacing);
   }
 
   get softState(): SoftState {
@@ -243,9 +252,16 @@ export class RaftLoop {
     if (message.type === MessageType.prop) return this.#stepProposal(message);
     const { committed } = this.#raft;
     const refusal = this.#raft.step(message);
-    if (message.type === MessageType.appResp && this.#raft.committed > committed) this.#pacing.committed(message.from);
+    if (message.type === MessageType.appResp && refusal === undefined) this.#acknowledged(message, committed);
     if (refusal !== undefined && isFatalRefusal(refusal)) this.#fail(new LogLostError(refusal.message));
     this.#pokeIfNeeded();
+  }
+
+  #acknowledged(response: Message, committedBefore: number): void {
+    if (this.isLeader) this.#notices.acknowledged(response);
+    if (this.#raft.committed === committedBefore) return;
+    this.#pacing.committed(response.from);
+    this.#notices.committed();
   }
 
   /** Another member's proposals. A `logTerm` binds them to that term: they are appended here in it, or nowhere. */
@@ -259,6 +275,7 @@ export class RaftLoop {
     const entries =
       (lead === id ? this.#events.appending?.(message.from, message.entries) : undefined) ?? message.entries;
     if (entries.length > 0) this.#raft.step(entries === message.entries ? message : { ...message, entries });
+    this.#notices.proposed(message.from);
     this.#pokeIfNeeded();
   }
 
@@ -300,6 +317,7 @@ export class RaftLoop {
   applyConfChange(change: ConfChange): ConfState {
     // The next quorum may need a paced follower.
     this.#pacing.release();
+    this.#notices.reset();
     const state = this.#raft.applyConfChange(change);
     this.poke();
     return state;
@@ -347,6 +365,8 @@ export class RaftLoop {
   stop(): void {
     this.#stopped = true;
     this.#pacing.end();
+    this.#notices.reset();
+    this.#askAllTimer?.cancel();
   }
 
   #iterate(): void {
@@ -362,9 +382,24 @@ export class RaftLoop {
       this.#isIterationPending = false;
       if (this.#hasNewProposals || this.#events.wantsIteration()) this.poke();
       this.#startWrite();
+      this.#watchReadQuorum();
       this.#events.afterIteration();
     } catch (error) {
       this.#fail(error);
+    }
+  }
+
+  /** Keeps a slow or failed follower from delaying reads until the next heartbeat. */
+  #watchReadQuorum(): void {
+    if (this.#raft.hasUnaskedVoters) {
+      this.#askAllTimer ??= this.#clock.setTimer(askAllAfterMs, () => {
+        this.#askAllTimer = undefined;
+        this.#raft.askAllVoters();
+        this.#pokeIfNeeded();
+      });
+    } else {
+      this.#askAllTimer?.cancel();
+      this.#askAllTimer = undefined;
     }
   }
 
@@ -410,7 +445,10 @@ export class RaftLoop {
   #handle(ready: Ready): void {
     if (ready.softState !== undefined) {
       this.#softState = ready.softState;
-      if (!this.isLeader) this.#pacing.end();
+      if (!this.isLeader) {
+        this.#pacing.end();
+        this.#notices.reset();
+      }
       this.#events.softStateChanged(ready.softState);
       this.#hasNewProposals = this.#proposals.length > 0;
     }
@@ -422,7 +460,7 @@ export class RaftLoop {
       else if ((this.isLeader || this.hasClients) && this.#applyWork.length === 0) this.#apply(message);
       else this.#applyWork.push(message);
     }
-    if (toPeers.length > 0) this.#send(toPeers);
+    if (toPeers.length > 0) this.#send(this.#notices.filter(coalesce(toPeers)));
   }
 
   #append(message: Message): void {
@@ -430,13 +468,16 @@ export class RaftLoop {
     this.#events.writing?.(message.entries);
   }
 
+  /** Tells the leader which messages this follower can do without for a moment. */
   #withSign(message: Message): Message {
-    return message.type === MessageType.heartbeatResp && !this.hasClients ? quietResponse(message) : message;
+    if (message.type === MessageType.heartbeatResp && !this.hasClients) return quietResponse(message);
+    const isAcknowledgement = message.type === MessageType.appResp && !message.reject;
+    return isAcknowledgement && this.#events.isAwaited?.() === false ? unawaitedResponse(message) : message;
   }
 
   /** A suspended leader sends nothing, so that the other members elect a new one. */
   #send(messages: readonly Message[]): void {
-    if (!this.isLeader || !this.isSuspended) this.#events.send(coalesce(messages));
+    if (!this.isLeader || !this.isSuspended) this.#events.send(messages);
   }
 
   /**
@@ -476,7 +517,7 @@ export class RaftLoop {
     if (this.#stopped) return;
     const toPeers: Message[] = [];
     const self = this.#raft.id;
-    for (const response of responses) if (response.to !== self) toPeers.push(response);
+    for (const response of responses) if (response.to !== self) toPeers.push(this.#withSign(response));
     // Send to peers first, because a leader is waiting for these responses.
     if (toPeers.length > 0) this.#events.send(coalesce(toPeers));
     for (const response of responses) if (response.to === self) this.step(response);

@@ -107,6 +107,7 @@ export class Requests {
   /** Blocks that gets have decoded in this event-loop iteration. */
   #decodedBlocks = 0;
   #fetchingGets = 0;
+  #serializableAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(ports: RequestPorts) {
     this.#ports = ports;
@@ -153,10 +154,16 @@ export class Requests {
     if (!writes.wait(flow, pending, write.bytes.length)) requester.refuse("requestTooManyRequests");
   }
 
+  get msSinceSerializableRead(): number {
+    return this.#ports.clock.now() - this.#serializableAtMs;
+  }
+
   /** `answer` is called at once, or when the read is confirmed. Refusals go to the requester. */
   read<Result>(requester: RequestContext, read: ShortRead<Result>): void {
-    if (read.isSerializable) this.#readSoon(requester, read);
-    else if (read.keptBytes > keptRequests.smallBytesMax)
+    if (read.isSerializable) {
+      this.#serializableAtMs = this.#ports.clock.now();
+      this.#readSoon(requester, read);
+    } else if (read.keptBytes > keptRequests.smallBytesMax)
       this.confirm(requester, () => this.#readSoon(requester, read), "Range", read.keptBytes);
     // `confirm` would cost the most frequent request a second closure.
     else this.#ports.linearizableRead((refusal) => this.#readConfirmed(requester, read, refusal));
@@ -166,8 +173,9 @@ export class Requests {
   readLong<Result>(requester: RequestContext, read: LongRead<Result>, done: (result: Result) => void): void {
     const begin = (): void =>
       this.withinShare(requester, read.keptBytes, () => this.#readInSlices(requester, read, done));
-    if (read.isSerializable) begin();
-    else this.confirm(requester, begin, read.type, read.keptBytes);
+    if (!read.isSerializable) return this.confirm(requester, begin, read.type, read.keptBytes);
+    this.#serializableAtMs = this.#ports.clock.now();
+    begin();
   }
 
   /** Calls `begin`, which may take a slice's time, in an iteration that has time for it; refuses when too many wait. */

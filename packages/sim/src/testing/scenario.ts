@@ -61,6 +61,11 @@ export class Scenario {
     this.#caller.unary(node, method, request, 60_000, done);
   }
 
+  /** Opens a stream, sends one request, and ignores the responses. */
+  open<Init, Response>(node: Node, method: CallMethod<Init, Response>, request: Init): void {
+    this.#caller.stream(node, method, { onMessage() {}, onEnd() {} })?.send(request);
+  }
+
   call<Init, Response>(node: Node, method: CallMethod<Init, Response>, request: Init): Promise<CallOutcome<Response>> {
     return this.#await((done) => this.begin(node, method, request, done));
   }
