@@ -10,11 +10,24 @@ import { bytesOf } from "./text.js";
 
 const key = bytesOf("k");
 const heldMsMax = 10;
-const realLimits = { inflightMessagesMax: 512, messageBytesMax: 1 << 20, applyUnitsPerTurn: 3000, segmentSizeBytes: 1 << 20, snapshotCount: 10_000 };
+const realLimits = {
+  inflightMessagesMax: 512,
+  messageBytesMax: 1 << 20,
+  applyUnitsPerTurn: 3000,
+  segmentSizeBytes: 1 << 20,
+  snapshotCount: 10_000,
+};
 const watchRequest = { requestUnion: { kind: "createRequest", value: { key } } } as const;
 
 async function start(seed: number) {
-  const scenario = new Scenario(seed, { heldMsMax, preVote: true, coldDisk: false, starved: false, users: false, ...realLimits });
+  const scenario = new Scenario(seed, {
+    heldMsMax,
+    preVote: true,
+    coldDisk: false,
+    starved: false,
+    users: false,
+    ...realLimits,
+  });
   scenario.cluster.fabric.faults = { ...quietNetwork, delayMs: 0.1 };
   for (const node of scenario.cluster.nodes) node.diskFaults = { ...quietDisk, latencyMs: 0.1 };
   const leader = await scenario.leader();

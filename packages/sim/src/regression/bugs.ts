@@ -7,6 +7,7 @@ import { everythingBugs } from "./bugs/everything.js";
 import { leasesBugs } from "./bugs/leases.js";
 import { membershipBugs } from "./bugs/membership.js";
 import { networkBugs } from "./bugs/network.js";
+import { peerMessagesBugs } from "./bugs/peer-messages.js";
 import { permissionsBugs } from "./bugs/permissions.js";
 import { raftBugs } from "./bugs/raft.js";
 import { readsBugs } from "./bugs/reads.js";
@@ -19,6 +20,7 @@ export const bugs: readonly Bug[] = [
   ...repairBugs,
   ...raftBugs,
   ...readsBugs,
+  ...peerMessagesBugs,
   ...retriesBugs,
   ...applyBugs,
   ...watchBugs,
