@@ -60,7 +60,7 @@ test("while a snapshot travels, memory is cut by bytes only, and not at all if t
     await apply(300, 1e6);
     expect(log.firstIndex()).toBe(1);
     await apply(300, 1e6);
-    expect(log.firstIndex()).toBe(readsWal ? 205 : 1);
+    expect(log.firstIndex()).toBe(readsWal ? 201 : 1);
   }
 });
 
@@ -90,11 +90,19 @@ test("a new segment gets a snapshot record early, once", async () => {
   expect(calls).toEqual(["record 12", "release 12", "purge"]);
 });
 
-test("a member without peers keeps few entries in memory", async () => {
-  const { apply, log } = setUp({ hasPeers: () => false });
-  await apply(100, 1e6);
-  expect(log.lastIndex() - log.firstIndex()).toBeLessThan(5);
-});
+test.each([
+  { followers: [], first: 97 },
+  { followers: [100, 99], first: 97 },
+  { followers: [100, 80], first: 81 },
+  { followers: [100, 0], first: 51 },
+])(
+  "memory holds few entries, and up to its limit those that a follower lacks: $followers",
+  async ({ followers, first }) => {
+    const { apply, log } = setUp({ followerIndexes: () => followers, memoryBytesMax: 50e6 });
+    await apply(100, 1e6);
+    expect(log.firstIndex()).toBe(first);
+  },
+);
 
 test("a snapshot record that cannot be written stops the member, and releases nothing", async () => {
   const { calls, apply, wal } = setUp();

@@ -37,10 +37,8 @@ export interface LogKeeperOptions {
   readonly maxWals: number;
   /** The maximum size of the WAL in bytes; may be Infinity. */
   readonly walBytesMax: number;
-  /** The approximate limit on the bytes of applied entries kept in memory. */
+  /** The approximate limit on the bytes of applied entries that are kept in memory for a follower that lacks them. */
   readonly memoryBytesMax: number;
-  /** Default: true. A member that is alone keeps few entries, since a new member needs a snapshot anyway. */
-  hasPeers?(): boolean;
   /** Whether followers can get entries from the WAL. If not, a hold keeps any number of them in memory. */
   readonly readsWal: boolean;
   /** On a leader, the index of the last entry that each follower is known or assumed to have. */
@@ -60,7 +58,8 @@ export interface LogKeeperOptions {
  * The in-memory log is compacted only after growing by this fraction of its limit, because compaction copies the rest.
  */
 const cutFraction = 1 / 8;
-const aloneMemoryBytesMax = 4 << 20;
+/** The limit for entries that no follower is known to lack. One that needs more after a change of leader gets them from the WAL. */
+const spareBytesMax = 4 << 20;
 const defaultWalBytesMax = 1_000_000_000;
 const inPlaceIntervalMs = 1000;
 const purgeIntervalMs = 30_000;
@@ -97,8 +96,7 @@ export function walBytesLimit({
 
 export class LogKeeper {
   readonly #options: LogKeeperOptions;
-  /** The limit as of the last compaction of the in-memory log. */
-  #memoryBytesMax: number;
+  readonly #spareBytesMax: number;
   #markedIndex: number;
   #appliedIndex: number;
   #appliedTerm = 0;
@@ -123,7 +121,7 @@ export class LogKeeper {
   /** `markedIndex` is the index of the last snapshot record in the WAL. */
   constructor(options: LogKeeperOptions, markedIndex: number) {
     this.#options = options;
-    this.#memoryBytesMax = options.memoryBytesMax;
+    this.#spareBytesMax = Math.min(options.memoryBytesMax, options.readsWal ? spareBytesMax : Number.POSITIVE_INFINITY);
     this.#markedIndex = markedIndex;
     this.#appliedIndex = markedIndex;
   }
@@ -208,7 +206,7 @@ export class LogKeeper {
     if (this.#marking === undefined && this.#isMarkDue(index)) this.#beginMark();
     this.#bytesSinceCut += bytes;
     const grownByCount = index - this.#cutIndex > Math.max(100, this.#options.catchupEntries * cutFraction);
-    if (grownByCount || this.#bytesSinceCut > this.#memoryBytesMax * cutFraction) this.#cut(index, confState);
+    if (grownByCount || this.#bytesSinceCut > this.#spareBytesMax * cutFraction) this.#cut(index, confState);
   }
 
   #isMarkDue(index: number): boolean {
@@ -266,10 +264,10 @@ export class LogKeeper {
     this.#stretches.push({ end: index, bytes });
     this.#cutIndex = index;
     this.#bytesSinceCut = 0;
-    const { log, catchupEntries, readsWal, memoryBytesMax, hasPeers } = this.#options;
-    this.#memoryBytesMax = hasPeers?.() === false ? Math.min(memoryBytesMax, aloneMemoryBytesMax) : memoryBytesMax;
+    const { log, catchupEntries, readsWal, memoryBytesMax, followerIndexes } = this.#options;
     if (this.isHeld && !readsWal) return;
-    const to = Math.max(this.isHeld ? 0 : index - catchupEntries, this.#indexAboveMemoryLimit());
+    const unneeded = Math.min(this.#indexAbove(this.#spareBytesMax), ...followerIndexes());
+    const to = Math.max(this.isHeld ? 0 : Math.max(index - catchupEntries, unneeded), this.#indexAbove(memoryBytesMax));
     if (to < log.firstIndex()) return;
     this.#options.beforeCut();
     // A follower that needs the dropped entries gets them from the WAL, or gets the database, which holds everything
@@ -278,17 +276,15 @@ export class LogKeeper {
     log.compact(to);
   }
 
-  /**
-   * The index up to which entries must be dropped for the rest to fit the byte limit. Only whole stretches are dropped.
-   */
-  #indexAboveMemoryLimit(): number {
+  /** The index up to which entries must be dropped for the rest to fit into `bytesMax`. Only whole stretches are dropped. */
+  #indexAbove(bytesMax: number): number {
     const { log } = this.#options;
     const stretches = this.#stretches;
     while (stretches[0] !== undefined && stretches[0].end < log.firstIndex()) stretches.shift();
     let bytes = 0;
     for (const stretch of stretches.toReversed()) {
       bytes += stretch.bytes;
-      if (bytes > this.#memoryBytesMax) return stretch.end;
+      if (bytes > bytesMax) return stretch.end;
     }
     return 0;
   }

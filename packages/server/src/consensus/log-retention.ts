@@ -38,7 +38,6 @@ export class LogRetention {
           raft.status().progress.map(({ state, match, next }) => (state === "replicate" ? match : next - 1)),
         catchUpBytesMax: bytesMax,
         memoryBytesMax: settings.logMemoryBytesMax ?? defaultMemoryBytesMax,
-        hasPeers: () => parts.membership.members().length > 1,
         beforeCut: () => loop.sendHeld(),
         commitBackend: () => ports.commitBackend(),
         failed: (error) => ports.failed(error),

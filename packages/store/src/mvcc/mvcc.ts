@@ -51,7 +51,7 @@ export interface MvccOptions {
   readonly backend: Backend;
   readonly leases: LeaseAttachments;
   readonly crc32c: Crc32c;
-  /** Bytes of recent records kept in memory. Default 64 MiB. */
+  /** The most bytes of recent records that are kept in memory. Default 64 MiB. */
   readonly ringSizeBytes?: number;
   /** Bytes of one buffer of them. Default 1 MiB. */
   readonly ringBufferBytes?: number;
@@ -106,6 +106,7 @@ export class Mvcc implements WatchSource {
     this.#ring = new RecordRing({
       sizeBytes: options.ringSizeBytes ?? ringSizeBytesDefault,
       bufferBytes: options.ringBufferBytes ?? 1 << 20,
+      keyCount: () => this.#index.size,
     });
     this.#backend = options.backend;
     this.#index = new KeyIndex(options.indexChunkKeys);

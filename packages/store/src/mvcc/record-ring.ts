@@ -9,8 +9,10 @@
 import { assert } from "@etcd-ts/api";
 
 export interface RecordRingOptions {
-  /** Bytes kept; at least one buffer. */
+  /** The most bytes that are kept; at least one buffer is. */
   readonly sizeBytes: number;
+  /** The number of keys in the store, with which the ring grows. */
+  keyCount(): number;
   /** Bytes of one buffer; larger records are not kept. Default 1 MiB. */
   readonly bufferBytes?: number;
 }
@@ -18,9 +20,15 @@ export interface RecordRingOptions {
 /** The position of a record that the ring does not hold. */
 export const notInRing = -1;
 
+/** A hit saves one lookup in the database, however large the record is. So a key is worth only this much memory. */
+const bytesPerKey = 512;
+/** Enough for the events of watchers that are a little behind. */
+const bytesMin = 8 << 20;
+
 export class RecordRing {
+  readonly #options: RecordRingOptions;
   readonly #bufferBytes: number;
-  readonly #bufferCount: number;
+  /** Oldest first. */
   readonly #buffers: Uint8Array[] = [];
   /** Next position to be written. */
   #head = 0;
@@ -29,7 +37,7 @@ export class RecordRing {
 
   constructor(options: RecordRingOptions) {
     this.#bufferBytes = options.bufferBytes ?? 1 << 20;
-    this.#bufferCount = Math.max(1, Math.floor(options.sizeBytes / this.#bufferBytes));
+    this.#options = options;
   }
 
   /** Reserves `length` bytes and returns their position, or `notInRing` when the record is too large to be kept. */
@@ -39,15 +47,17 @@ export class RecordRing {
     const used = this.#head % bufferBytes;
     if (used !== 0 && used + length > bufferBytes) this.#head += bufferBytes - used;
     const position = this.#head;
-    if (position % bufferBytes === 0) this.#openBuffer(position / bufferBytes);
+    if (position % bufferBytes === 0) this.#openBuffer();
     this.#head = position + length;
     return position;
   }
 
-  #openBuffer(sequence: number): void {
-    const slot = sequence % this.#bufferCount;
-    if (this.#buffers[slot] === undefined) this.#buffers[slot] = new Uint8Array(this.#bufferBytes);
-    this.#tail = Math.max(0, sequence + 1 - this.#bufferCount) * this.#bufferBytes;
+  #openBuffer(): void {
+    const buffers = this.#buffers;
+    const sizeBytes = Math.min(this.#options.sizeBytes, Math.max(bytesMin, bytesPerKey * this.#options.keyCount()));
+    const oldest = (buffers.length + 1) * this.#bufferBytes > sizeBytes ? buffers.shift() : undefined;
+    if (oldest !== undefined) this.#tail += this.#bufferBytes;
+    buffers.push(oldest ?? new Uint8Array(this.#bufferBytes));
   }
 
   holds(position: number): boolean {
@@ -57,7 +67,7 @@ export class RecordRing {
   /** The buffer that holds `position`. Its bytes there change only when the ring wraps around. */
   bufferAt(position: number): Uint8Array {
     assert(position >= this.#tail && position < this.#head, "the ring holds the position");
-    return this.#buffers[Math.floor(position / this.#bufferBytes) % this.#bufferCount] as Uint8Array;
+    return this.#buffers[Math.floor((position - this.#tail) / this.#bufferBytes)] as Uint8Array;
   }
 
   /** Where in its buffer `position` lies. */

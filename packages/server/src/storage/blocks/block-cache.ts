@@ -18,6 +18,11 @@ const recentLeaves = 256;
 /** What reading a leaf in place costs, as a part of decoding one. */
 const inPlaceCost = 0.25;
 
+/** Reading one such row in place costs little more than using it. */
+const largeRowBytesMin = 1024;
+/** For the hot leaves with large uncompressed rows, and for the leaves that a list is passing through. */
+const largeRowsBytesMax = 2 << 20;
+
 interface Segment {
   readonly bytes: Uint8Array;
   readonly ids: number[];
@@ -72,13 +77,20 @@ export class BlockCache {
 /** Branches are kept apart: random reads replace the leaves within a second, and each would read its branch again. */
 export class TreeCache {
   readonly branches: BlockCache = new BlockCache(0);
-  readonly leaves: BlockCache = new BlockCache(0);
+  readonly #leaves = new BlockCache(0);
+  /** The page cache has the same bytes, so a copy of all of them would gain little. */
+  readonly #largeRows = new BlockCache(0);
   readonly #recentIds = new Float64Array(recentLeaves);
   #inPlaceReads = 0;
 
   /** See `Backend.blockReads`. */
   get misses(): number {
-    return this.branches.misses + this.leaves.misses + this.#inPlaceReads * inPlaceCost;
+    return this.branches.misses + this.#leaves.misses + this.#largeRows.misses + this.#inPlaceReads * inPlaceCost;
+  }
+
+  /** The result is valid until the next `takeLeaf`. */
+  leaf(id: number): Block | undefined {
+    return this.#leaves.get(id) ?? this.#largeRows.get(id);
   }
 
   /**
@@ -88,7 +100,8 @@ export class TreeCache {
   takeLeaf(id: number, stored: Block, codec: Codec): Block {
     const slot = id % recentLeaves;
     if (!stored.isPlain || stored.bytes.length < inPlaceBytesMin || this.#recentIds[slot] === id) {
-      return this.leaves.add(id, stored, codec);
+      const hasLargeRows = stored.isPlain && stored.bytes.length >= stored.count * largeRowBytesMin;
+      return (hasLargeRows ? this.#largeRows : this.#leaves).add(id, stored, codec);
     }
     this.#recentIds[slot] = id;
     this.#inPlaceReads++;
@@ -98,6 +111,8 @@ export class TreeCache {
   /** Blocks that were replaced stay until their turn, so a small database would fill a large cache. */
   resize(limitBytes: number, dataBytes: number): void {
     this.branches.limitBytes = Math.min(limitBytes / 2, dataBytes / dataBytesPerBranchByte + segmentBytes);
-    this.leaves.limitBytes = Math.min(limitBytes - this.branches.limitBytes, 2 * dataBytes + segmentBytes);
+    this.#largeRows.limitBytes = Math.min(limitBytes / 4, largeRowsBytesMax);
+    const restBytes = limitBytes - this.branches.limitBytes - this.#largeRows.limitBytes;
+    this.#leaves.limitBytes = Math.min(restBytes, 2 * dataBytes + segmentBytes);
   }
 }

@@ -49,7 +49,7 @@ export class TreeReader {
     if (tree === undefined) return undefined;
     const reference = this.findLeaf(table, tree, key);
     const leaf =
-      this.#cache.leaves.get(reference.id) ??
+      this.#cache.leaf(reference.id) ??
       this.#cache.takeLeaf(reference.id, readBlock(this.#source, table, reference), this.#source.codec);
     assert(!leaf.isBranch, "all leaves are at the same depth");
     const position = leaf.find(key);
@@ -184,7 +184,7 @@ export class TreeReader {
         reference = branch.reference(position);
       }
       // Scans do not use the cache.
-      const isCached = rows === 1 && this.#cache.leaves.get(reference.id) !== undefined;
+      const isCached = rows === 1 && this.#cache.leaf(reference.id) !== undefined;
       const isRead = !isForSizes || reference.entries > 1;
       if (isRead && !isCached && !isInMemory(reference.id)) ids.push(reference.id);
       // The first row may be the last of its leaf.
