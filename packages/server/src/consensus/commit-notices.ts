@@ -37,10 +37,17 @@ export class CommitNotices {
     this.#heldMsMax = heldMsMax;
   }
 
-  /** Called with each response to an append. Go members and earlier releases never set the sign. */
-  acknowledged({ from, reject, rejectHint }: Message): void {
-    if (!reject && rejectHint === unawaitedSign) this.#unawaited.add(from);
-    else if (this.#unawaited.delete(from) && this.#held.has(from)) this.#sendHeld();
+  /**
+   * Called with each response to an append. Returns true if somebody has begun to wait at that follower. Go members and
+   * earlier releases never set the sign.
+   */
+  acknowledged({ from, reject, rejectHint }: Message): boolean {
+    if (!reject && rejectHint === unawaitedSign) {
+      this.#unawaited.add(from);
+      return false;
+    }
+    if (this.#held.has(from)) this.#sendHeld();
+    return this.#unawaited.delete(from);
   }
 
   /** A follower has forwarded a proposal, whose client waits there. Its acknowledgements say so from now on. */

@@ -26,11 +26,11 @@ function setUp(options = {}) {
     },
     0,
   );
-  const apply = async (count: number, bytes: number) => {
+  const apply = async (count: number, bytes: number, members = confState) => {
     for (let i = 0; i < count; i++) {
       const index = log.lastIndex() + 1;
       log.append([{ index, term: 1, type: 0, data: { length: bytes } }]);
-      keeper.applied(index, 1, confState, bytes);
+      keeper.applied(index, 1, members, bytes);
       await settle();
     }
   };
@@ -103,6 +103,18 @@ test.each([
     expect(log.firstIndex()).toBe(first);
   },
 );
+
+test("one of several voters keeps the entries of the last two seconds, which it may need as the next leader", async () => {
+  const { apply, log, clock } = setUp();
+  const three = { ...confState, voters: [1n, 2n, 3n] };
+  await apply(30, 1e6, three);
+  await clock.advance(1500);
+  await apply(30, 1e6, three);
+  expect(log.firstIndex()).toBe(1);
+  await clock.advance(1500);
+  await apply(1, 1e6, three);
+  expect(log.firstIndex()).toBe(31);
+});
 
 test("a snapshot record that cannot be written stops the member, and releases nothing", async () => {
   const { calls, apply, wal } = setUp();

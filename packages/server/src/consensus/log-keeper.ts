@@ -58,8 +58,10 @@ export interface LogKeeperOptions {
  * The in-memory log is compacted only after growing by this fraction of its limit, because compaction copies the rest.
  */
 const cutFraction = 1 / 8;
-/** The limit for entries that no follower is known to lack. One that needs more after a change of leader gets them from the WAL. */
+/** The limit for entries that no follower is known to lack. */
 const spareBytesMax = 4 << 20;
+/** Newer entries are kept beyond that limit, because after a change of leader the quorum may need a follower that lacks them. */
+const recentMs = 2000;
 const defaultWalBytesMax = 1_000_000_000;
 const inPlaceIntervalMs = 1000;
 const purgeIntervalMs = 30_000;
@@ -77,6 +79,7 @@ interface Stretch {
   /** Index of the last one. */
   readonly end: number;
   readonly bytes: number;
+  readonly endedAtMs: number;
 }
 
 /** The limit of the WAL's size that the two flags give; 0 is the default of `maxWalBytes` and "all" for `maxWals`. */
@@ -121,7 +124,7 @@ export class LogKeeper {
   /** `markedIndex` is the index of the last snapshot record in the WAL. */
   constructor(options: LogKeeperOptions, markedIndex: number) {
     this.#options = options;
-    this.#spareBytesMax = Math.min(options.memoryBytesMax, options.readsWal ? spareBytesMax : Number.POSITIVE_INFINITY);
+    this.#spareBytesMax = Math.min(options.memoryBytesMax, spareBytesMax);
     this.#markedIndex = markedIndex;
     this.#appliedIndex = markedIndex;
   }
@@ -261,12 +264,12 @@ export class LogKeeper {
   #cut(index: number, confState: ConfState): void {
     // Before the first compaction there may be entries that were applied before this process began.
     const bytes = this.#stretches.length === 0 ? this.#weigh(index) : this.#bytesSinceCut;
-    this.#stretches.push({ end: index, bytes });
+    this.#stretches.push({ end: index, bytes, endedAtMs: this.#options.clock.now() });
     this.#cutIndex = index;
     this.#bytesSinceCut = 0;
     const { log, catchupEntries, readsWal, memoryBytesMax, followerIndexes } = this.#options;
     if (this.isHeld && !readsWal) return;
-    const unneeded = Math.min(this.#indexAbove(this.#spareBytesMax), ...followerIndexes());
+    const unneeded = Math.min(this.#indexAbove(this.#spareBytesMax), this.#indexBeforeRecent(confState), ...followerIndexes());
     const to = Math.max(this.isHeld ? 0 : Math.max(index - catchupEntries, unneeded), this.#indexAbove(memoryBytesMax));
     if (to < log.firstIndex()) return;
     this.#options.beforeCut();
@@ -287,6 +290,12 @@ export class LogKeeper {
       if (bytes > bytesMax) return stretch.end;
     }
     return 0;
+  }
+
+  /** The last index that is not recent. The only voter is never succeeded by another, so nothing is recent for it. */
+  #indexBeforeRecent({ voters }: ConfState): number {
+    const fromMs = this.#options.clock.now() - recentMs;
+    return this.#stretches.findLast(({ endedAtMs }) => voters.length === 1 || endedAtMs < fromMs)?.end ?? 0;
   }
 
   /** Bytes of all entries in memory up to `index`. */

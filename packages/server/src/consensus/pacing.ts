@@ -99,7 +99,7 @@ export class Pacing {
     this.#heldMsMax = heldMsMax;
   }
 
-  /** Called with a follower's heartbeat response, or with a request that it has forwarded. */
+  /** Called with a follower's heartbeat response, or with another message that shows that it has clients. */
   heard({ type, from, index }: Message): void {
     if (type !== MessageType.heartbeatResp || index !== quietSign) {
       if (this.#quiet.delete(from)) this.release();

@@ -258,7 +258,7 @@ export class RaftLoop {
   }
 
   #acknowledged(response: Message, committedBefore: number): void {
-    if (this.isLeader) this.#notices.acknowledged(response);
+    if (this.isLeader && this.#notices.acknowledged(response)) this.#pacing.heard(response);
     if (this.#raft.committed === committedBefore) return;
     this.#pacing.committed(response.from);
     this.#notices.committed();

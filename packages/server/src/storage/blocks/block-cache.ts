@@ -100,6 +100,8 @@ export class TreeCache {
   takeLeaf(id: number, stored: Block, codec: Codec): Block {
     const slot = id % recentLeaves;
     if (!stored.isPlain || stored.bytes.length < inPlaceBytesMin || this.#recentIds[slot] === id) {
+      // A leaf that is evicted has to be needed twice again before it is copied.
+      if (this.#recentIds[slot] === id) this.#recentIds[slot] = 0;
       const hasLargeRows = stored.isPlain && stored.bytes.length >= stored.count * largeRowBytesMin;
       return (hasLargeRows ? this.#largeRows : this.#leaves).add(id, stored, codec);
     }

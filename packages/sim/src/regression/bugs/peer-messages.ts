@@ -44,12 +44,13 @@ export const peerMessagesBugs: readonly Bug[] = [
     replay: { seed: 1, overrides: deposedLeaders },
   },
   {
-    name: "empty-appends-unanswered",
-    history: "a follower responds to no append without entries, so a lost acknowledgement is never repeated",
+    name: "commit-notice-unchecked",
+    history: "a follower that does not respond to a commit notice does not compare its log with the leader's either",
     file: "raft/src/raft.ts",
     find: "if (index < this.log.committed) {",
-    replace: "if (entries.length === 0) return undefined; if (index < this.log.committed) {",
-    replay: { seed: 1, overrides: { ...small, faults: ["kill"] } },
+    replace:
+      "const noticed = Math.min(message.commit, this.log.lastIndex()); if (entries.length === 0 && noticed > this.log.committed) return void this.log.commitTo(noticed); if (index < this.log.committed) {",
+    replay: { seed: 1, overrides: { ...small, faults: ["isolate"], leaderChance: 0.8 } },
   },
   {
     name: "held-commit-in-heartbeat",
@@ -67,6 +68,6 @@ export const peerMessagesBugs: readonly Bug[] = [
     find: " && this.match >= this.#sentAtEarlierBeat;",
     replace: ";",
     unitTest: "raft/src/thrifty.test.ts",
-    replay: { seed: 1, overrides: { ...small, faults: ["kill"], leaderChance: 0, clients: 1, requestsPerSecond: 1 } },
+    replay: undefined,
   },
 ];
