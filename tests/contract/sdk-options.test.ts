@@ -8,6 +8,7 @@ import {
   Keyspace,
   Mutex,
   nodeClock,
+  op,
   Session,
   SocketTransport,
   stm,
@@ -76,16 +77,19 @@ afterAll(async () => {
   await server?.close();
 });
 
-async function reset() {
+/** Resolves with what `make` returns, which is called while "a" has its first value. */
+async function reset(make?) {
   const theirs = other.keyspace("k/");
   await theirs.deleteAll();
   old = (await theirs.put("a", "1")).revision;
   await other.client.kv.compact(old);
+  const made = await make?.();
   await other.commit({ then: [theirs.op.put("a", "2"), theirs.op.put("b", "3", { lease })] });
   sent = [];
   outageAt = -1;
+  return made;
 }
-beforeEach(reset);
+beforeEach(() => reset());
 
 /** The keys under a prefix as text, with the TTLs of their leases. */
 async function stored(prefix = "k/") {
@@ -248,6 +252,106 @@ it.each(Object.entries({ ...methods, ...operations }))(
     expect(results).toEqual(expected);
   },
 );
+
+/** Reads of the low-level client, which takes the same objects as options. */
+const pairs = (kvs) => kvs.map(({ value }) => Buffer.from(value)).join(" ");
+const lowLevel = {
+  "kv.get": [async (o) => pairs((await etcd.client.kv.get("k/a", o)).kvs), "2"],
+  "kv.getText": [(o) => etcd.client.kv.getText("k/a", o), "2"],
+  "kv.pages": [async (o) => pairs(await first(etcd.client.kv.pages("k/a", o))), "2"],
+  "kv.responses": [async (o) => pairs((await first(etcd.client.kv.responses("k/a", o))).kvs), "2"],
+  "kv.stream": [async (o) => pairs((await first(etcd.client.kv.stream("k/a", o))).kvs), "2"],
+  "op.get": [
+    async (o) => pairs((await etcd.client.kv.txn({ success: [op.get("k/a", o)] })).responses[0].response.value.kvs),
+    "2",
+  ],
+};
+
+/** What an object with a point in history as its `revision` does: reads take it, and the others refuse it. */
+const asOfOld = {
+  ...{ get: "1", getMany: "1 -", count: 1, list: "1" },
+  ...Object.fromEntries(Object.keys(lowLevel).map((name) => [name, "1"])),
+  ...refused("remainingTtl history watch watchKey follow followWithRevision"),
+  ...refused("put update delete deleteAll commit commitWithRevision op.put op.delete"),
+};
+const asLock = refused("deleteAll op.put op.delete");
+const leased = { put: expiring.lease, update: expiring.lease, "op.put": expiring.lease };
+
+/** Each object that the SDK returns, and the methods whose results it changes as their options. */
+const returned = {
+  lock: [() => other.lock("lock", { ttl: 600 }), asLock],
+  term: [() => other.campaign("term", "v", { ttl: 600 }), asLock],
+  "term of lead": [
+    () => new Promise((work) => other.lead(`lead-${old}`, "v", work, { ttl: 600 }).catch(() => {})),
+    asLock,
+  ],
+  mutex: [
+    async () => {
+      const mutex = new Mutex(await Session.create(other.client, { ttl: 600 }), `mutex-${old}`);
+      await mutex.lock();
+      return mutex;
+    },
+    refused("deleteAll"),
+  ],
+  announcement: [() => other.announce("here", "v", { ttl: 600 }), refused("deleteAll")],
+  entry: [() => other.keyspace("k/").put("a", "1", { lease }), { ...asOfOld, ...leased }],
+  "change by a put": [() => first(other.keyspace("k/").watchKey("a", { withCurrent: true })), refused("deleteAll")],
+  "change by a deletion": [() => first(other.keyspace("k/").watchKey("z", { withCurrent: true })), asOfOld],
+  "followed state": [() => first(other.keyspace("k/").followWithRevision()), asOfOld],
+  "result of a commit": [() => other.commitWithRevision({}), asOfOld],
+};
+
+/** The table adds options of its own to some calls, which makes those a test of copies such as `{ ...lock }`. */
+it.each(Object.entries(returned))(
+  "no field of a returned %s is taken for another option",
+  async (_, [make, changed]) => {
+    const [results, expected] = [{}, {}];
+    for (const [name, [call, plain]] of Object.entries({ ...methods, ...operations, ...lowLevel })) {
+      const object = await reset(make);
+      expected[name] = changed[name] ?? plain;
+      results[name] = await (async () => call(object))().catch((error) =>
+        error instanceof TypeError && sent.length === 0 ? TypeError : error,
+      );
+      await object.release?.();
+    }
+    expect(results).toEqual(expected);
+  },
+);
+
+it("workers that read under a lock lose no update", async () => {
+  const increment = async (_, at) => {
+    await using lock = await other.lock("counter", { ttl: 600 });
+    const entry = at % 2 ? await keys.get("n", lock) : (await keys.getMany(["n"], lock))[0];
+    await etcd.commit({ if: [lock.fence], then: [keys.op.put("n", String(Number(entry?.value ?? 0) + 1))] }, lock);
+  };
+  await Promise.all(Array.from({ length: 8 }, increment));
+  expect((await keys.get("n")).value).toBe("8");
+});
+
+it.each(["get", "getMany", "count", "list"])("%s takes a revision that is set beside a lock", async (name) => {
+  expect(await methods[name][0]({ ...held, revision: old })).toBe(methods[name][2].revision);
+});
+
+it("the pages of a read under a lock have one revision", async () => {
+  await using lock = await other.lock("lock", { ttl: 600 });
+  const pages = etcd.client.kv.pages("k/", { ...lock, prefix: true, pageLimit: 1 });
+  await pages.next();
+  await keys.put("b", "4");
+  expect(pairs(await first(pages))).toBe("3");
+});
+
+it.each(["watch", "watchKey"])("%s ends when the term that is its options is lost", async (name) => {
+  await using term = await other.campaign("lost", "v", { ttl: 600 });
+  const loop = name === "watch" ? keys.watch(term) : keys.watchKey("a", term);
+  const ended = expect(loop.next()).rejects.toMatchObject({ reason: "ownershipLost" });
+  await other.keyspace("lost/").deleteAll();
+  await ended;
+});
+
+it.each(["put", "delete"])("%s takes the signal of a mutex", async (name) => {
+  const mutex = new Mutex({ client: other.client, leaseId: lease }, "mutex");
+  await expect(methods[name][0](mutex)).rejects.toMatchObject({ reason: "lockReleased" });
+});
 
 describe.each(Object.entries({ ...methods, ...paths }))("%s", (name, [call, plain]) => {
   it("sends its metadata with every request", async () => {

@@ -29,6 +29,18 @@ export function isLock(options: object): boolean {
   return "signal" in options && "isHeld" in options;
 }
 
+/** A lock has its `revision` under this key too, so that another revision in `{ ...lock, revision }` can be told from it. */
+export const lockRevision: unique symbol = Symbol.for("etcd-ts.lockRevision");
+
+/**
+ * The options that a lock stands for. Its `revision` says when it joined its queue, so a read at that revision would miss the
+ * writes of the holders before it. The signal of a mutex is inherited, and a copy would lose it.
+ */
+function optionsOfLock(lock: Readonly<Record<string | symbol, unknown>>): object {
+  const { signal, revision, [lockRevision]: own = revision } = lock;
+  return { ...lock, signal, revision: revision === own ? undefined : revision, [lockRevision]: null };
+}
+
 /** Whether the options are an entry. A program passes one for its `lease`, as the types allow. */
 export function isEntry(options: object): boolean {
   return "key" in options && "value" in options && "lease" in options;
@@ -178,9 +190,9 @@ export function check<T>(what: string, value: T, rule: Rule): T {
 }
 
 /**
- * Returns the options with their values in the rules' forms: the object itself unless one was converted. Throws TypeError
- * for a value of the wrong type, and for a name that is a misspelling or that the rules refuse. Other properties are left
- * alone, because programs pass their own settings objects.
+ * Returns the options with their values in the rules' forms: the object itself unless it is a lock or one was converted.
+ * Throws TypeError for a value of the wrong type, and for a name that is a misspelling or that the rules refuse. Other
+ * properties are left alone, because programs pass their own settings objects.
  */
 export function checkOptions<T>(method: string, options: T, rules: Rules): T {
   // This is what `condition && { ttl }` gives.
@@ -190,6 +202,11 @@ export function checkOptions<T>(method: string, options: T, rules: Rules): T {
   if (!isObject(options) || containerTag.test(Object.prototype.toString.call(options)) || is.signal.accepts(options)) {
     throw new TypeError(`the options of ${method} must be an object, not ${describe(options)}`);
   }
+  const takesLock = isLock(options) && Object.hasOwn(rules, "signal");
+  return checkValues(method, takesLock ? optionsOfLock(options as Record<string, unknown>) : options, rules) as T;
+}
+
+function checkValues(method: string, options: object, rules: Rules): object {
   let checked = options;
   for (const name of Object.keys(options)) {
     const value = (options as Record<string, unknown>)[name];

@@ -10,7 +10,7 @@ import { Ownership } from "../concurrency/ownership.js";
 import { mayJoinAgain, Queue, queuePrefix, timeoutError } from "../concurrency/queue.js";
 import { Session } from "../concurrency/session.js";
 import { type Compare, compare } from "../ops.js";
-import { callRules, check, checkOptions, is, lenientCallRules, type Rules } from "../options.js";
+import { callRules, check, checkOptions, is, lenientCallRules, lockRevision, type Rules } from "../options.js";
 import { aborted, backOff, boundedInScope, isRateLimited, persistently, throwIfOver } from "../persist.js";
 import { isTransient } from "../retry.js";
 import { sharedMetadata } from "../whole-call.js";
@@ -210,6 +210,7 @@ function heldOf(session: Session, ownership: Ownership, lease: LeaseOptions): He
   };
   return {
     revision: place.revision,
+    ...{ [lockRevision]: place.revision },
     signal,
     // After a restore, another holder can have the same revision, but never the same key.
     fence: compare.createRevision(place.key, "=", place.revision),

@@ -15,7 +15,7 @@ import { type Change, Entries, type Entry, entryOf } from "./entries.js";
 import { checkExpiry, type ExpiryOptions, expiringTxn } from "./expiry.js";
 import { type FollowedState, followPrefix, valuesOf } from "./follow.js";
 import { keyHistory } from "./history.js";
-import { checkDeleteAll, revisionToRead, rulesOf } from "./method-rules.js";
+import { checkDeleteAll, rulesOf } from "./method-rules.js";
 import { currentAndLaterEvents, readKeys, readPages, watchEvents } from "./reads.js";
 
 /** The options of `Etcd.keyspace`. */
@@ -129,9 +129,8 @@ export class Keyspace<T> {
 
   /** The number of keys, including those whose values cannot be decoded. */
   async count(options: PrefixOptions & Pick<ListOptions, "revision"> = {}): Promise<number> {
-    const checked = checkOptions("count", options, rulesOf.count);
-    const { prefix = "", signal, timeoutMs, metadata } = checked;
-    const range = { prefix: true, countOnly: true, revision: revisionToRead(checked), signal, timeoutMs, metadata };
+    const { prefix = "", revision, signal, timeoutMs, metadata } = checkOptions("count", options, rulesOf.count);
+    const range = { prefix: true, countOnly: true, revision, signal, timeoutMs, metadata };
     return (await this.#client.kv.get(this.#entries.fullKey(prefix), range)).count;
   }
 
@@ -316,7 +315,7 @@ export class Keyspace<T> {
     const prefix = this.#entries.fullKey(options.prefix ?? "");
     let remaining = options.limit || Number.POSITIVE_INFINITY;
     const limit = Math.min(remaining, pageLimit);
-    const pages = { limit, reverse: options.reverse === true, revision: revisionToRead(options) ?? 0 };
+    const pages = { limit, reverse: options.reverse === true, revision: options.revision ?? 0 };
     for await (const kvs of readPages(this.#client, prefix, pages, call)) {
       for (const kv of kvs) {
         const entry = this.#entries.decodeValid(kv);

@@ -49,10 +49,7 @@ const watchKey: Rules = {
 /** The low-level client's `prefix: true` asks for what a loop over a keyspace does anyway. */
 const watchedPart: Rules = { prefix: { ...is.string, convert: (value) => (typeof value === "boolean" ? "" : value) } };
 
-const noRevision =
-  (advice: string): Advice =>
-  (_, options) =>
-    revisionToRead(options) ? advice : undefined;
+const noRevision = (advice: string): Advice => exceptFor([isLock], whenSet(advice));
 
 type Method =
   | ("get" | "getMany" | "count" | "list" | "remainingTtl" | "history")
@@ -93,11 +90,6 @@ export const rulesOf: Readonly<Record<Method, Rules>> = {
     revision: noRevision('use list with "revision", or watch with "fromRevision"'),
   },
 };
-
-/** The `revision` of a lock or a term does not ask for old data. */
-export function revisionToRead<T>(options: { readonly revision?: T }): T | undefined {
-  return isLock(options) ? undefined : options.revision;
-}
 
 /** Refuses everything that is not known, also `prefix: undefined`, because ignoring it would delete the whole keyspace. */
 export function checkDeleteAll<T extends object>(options: T): T {
