@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
 import { connect, type Etcd } from "@etcd-ts/client";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { subject } from "../../harness/client-servers.js";
 import { Member } from "../../harness/member.js";
 import { freePort } from "../../harness/ports.js";
@@ -187,5 +187,48 @@ describe(`the examples with ${subject.name}`, () => {
     await setTimeout(3_100);
     await member.boot();
     await Promise.all(afterOutage.map((goOn) => goOn()));
+  });
+
+  describe("the queue", () => {
+    /** Runs a worker after `setup`, which places a fault in it. */
+    function faultyWorker(setup: string): Program {
+      const code = `import * as sdk from "@etcd-ts/client"; ${setup}; await import(process.argv[1]);`;
+      const program = join(repository, "build/examples/queue.js");
+      const worker = start("queue", ["--input-type=module", "--eval", code, program, member.endpoint, "faulty"]);
+      onTestFinished(() => void worker.child.kill("SIGKILL"));
+      return worker;
+    }
+    const duringFirstJob = (signal: string): string => `const { log } = console;
+      console.log = (line) => { console.log = log; log(line); process.kill(process.pid, "${signal}"); }`;
+
+    it.each(["SIGKILL", "SIGSTOP"])("gives a job to another worker after %s", async (signal) => {
+      await etcd.keyspace("jobs/").put("1", "wash");
+      await faultyWorker(duringFirstJob(signal)).until("faulty: wash");
+      await faultyWorker("").until("faulty: wash");
+      await untilSize("jobs/", 0);
+    });
+
+    it("keeps a job that is written again while it is done", async () => {
+      await etcd.keyspace("jobs/").put("1", "wash");
+      const worker = faultyWorker(duringFirstJob("SIGSTOP"));
+      await worker.until("faulty: wash");
+      await etcd.keyspace("jobs/").put("1", "dry");
+      // The worker may not have stopped yet.
+      const resuming = setInterval(() => worker.child.kill("SIGCONT"), 20);
+      await worker.until("faulty: dry").finally(() => clearInterval(resuming));
+      await untilSize("jobs/", 0);
+    });
+
+    it("tries again after the errors that a pause causes in tryLock, and takes any id", async () => {
+      await etcd.commit({ then: ["a", "a/b"].map((id) => etcd.keyspace("jobs/").op.put(id, id)) });
+      const worker = faultyWorker(`const { tryLock } = sdk.Etcd.prototype;
+        const errors = [new sdk.ConcurrencyError("sessionExpired"), new sdk.EtcdError({ code: 4, message: "deadline" })];
+        sdk.Etcd.prototype.tryLock = function (...args) {
+          return errors.length > 0 ? Promise.reject(errors.pop()) : tryLock.apply(this, args);
+        }`);
+      await worker.until("faulty: a");
+      await worker.until("faulty: a/b");
+      await untilSize("jobs/", 0);
+    });
   });
 });
