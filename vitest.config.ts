@@ -30,7 +30,7 @@ const etcd3Contracts = ["tests/contract/etcd3-*.test.ts"];
 /** Unit tests that replace a module or count work, and so need a process of their own. */
 const mocking = [
   "packages/backup/src/free-space.test.ts",
-  "packages/client/src/socket-transport.test.ts",
+  "packages/client/src/{ignored-options,socket-transport}.test.ts",
   "packages/ctl/src/doctor/survey.test.ts",
   "packages/grpc/src/core/hostile.test.ts",
   "packages/grpc/src/sockets/long-timer.test.ts",

@@ -1,6 +1,6 @@
 /** A keyspace's everyday calls, against our member and Go etcd. */
 
-import { bytes, connect, json } from "@etcd-ts/client";
+import { bytes, compare, connect, InvalidCursorError, json, op } from "@etcd-ts/client";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { subject } from "../../harness/client-servers.js";
 import { CuttableProxy } from "../../harness/proxy.js";
@@ -46,6 +46,133 @@ describe(`a keyspace with ${subject.name}`, () => {
     expect([await keys.count(), await keys.count({ prefix: "a/" })]).toEqual([5, 4]);
     expect([await keys.deleteAll({ prefix: "a/" }), await keys.deleteAll()]).toEqual([4, 1]);
     expect(await keysOf(etcd.keyspace("").list({ reverse: true }))).toEqual(["k0", "k."]);
+  });
+
+  /** The keys of each page, until there is no cursor. */
+  async function pagesOf(keyspace, options) {
+    const pages = [];
+    let cursor = null;
+    do {
+      const page = await keyspace.page({ ...options, cursor });
+      pages.push(page.entries.map(({ key }) => key).join(" "));
+      ({ cursor } = page);
+      expect(cursor ?? "last").toMatch(/^[\w-]+$/);
+    } while (cursor !== undefined);
+    return pages;
+  }
+
+  it.each([
+    ["k/", { startKey: "b/1", endKey: "c" }, "b/1 b/2"],
+    ["k/", { startKey: "b/10" }, "b/2 c é"],
+    ["k/", { startKey: "", endKey: "" }, "a b/1 b/2 c é"],
+    ["k/", { prefix: "b/", startKey: "a", endKey: "z" }, "b/1 b/2"],
+    ["k/", { prefix: "b/", startKey: "c" }, ""],
+    ["k/", { startKey: "c", endKey: "c" }, ""],
+    ["k/", { startKey: "c", endKey: "a" }, ""],
+    ["", { endKey: "\0" }, ""],
+    ["", { endKey: "k/b" }, "k. k/a"],
+    ["", { startKey: "k/c" }, "k/c k/é k0"],
+  ])("lists, pages and counts %j within %j", async (prefix, bounds, names) => {
+    await fill(["a", "b/1", "b/2", "c", "é"]);
+    await Promise.all([etcd.client.kv.put("k0", "1"), etcd.client.kv.put("k.", "1")]);
+    const keyspace = etcd.keyspace(prefix);
+    const expected = names.split(" ").filter(Boolean);
+    expect(await keyspace.count(bounds)).toBe(expected.length);
+    for (const reverse of [false, true]) {
+      const ordered = reverse ? expected.toReversed() : expected;
+      expect(await keysOf(keyspace.list({ ...bounds, reverse }))).toEqual(ordered);
+      expect(await pagesOf(keyspace, { ...bounds, reverse, limit: 1 })).toEqual(names ? ordered : [""]);
+    }
+  });
+
+  it("leaves the values out, also those that cannot be decoded", async () => {
+    const { revision } = (await etcd.client.kv.put("k/a", "{".repeat(2000))).header;
+    await using small = connect(server.endpoint, { receiveMessageBytesMax: 1000, timeoutMs: 0 });
+    const names = small.keyspace("k/", json());
+    expect((await names.list({ keysOnly: true }).next()).value).toEqual({ key: "a", revision });
+    expect(await names.page({ keysOnly: true })).toEqual({ entries: [{ key: "a", revision }], revision });
+  });
+
+  it("limits a page, and goes on after invalid values and keys that are no text", async () => {
+    await fill(Array.from({ length: 1001 }, (_, at) => `n/${at}`));
+    expect([(await keys.page()).entries.length, (await keys.page({ limit: 5000 })).entries.length]).toEqual([
+      100, 1000,
+    ]);
+    await etcd.client.kv.put("k/b/", "{");
+    for (const byte of [0x80, 0x81, 0xff]) await etcd.client.kv.put(Buffer.from([...Buffer.from("k/b/"), byte]), "1");
+    expect(await pagesOf(keys, { prefix: "b/", limit: 1 })).toEqual(["", ...Array(3).fill("b/\ufffd")]);
+  });
+
+  it("a cursor outlasts a compaction and its key, unless the pages are of one revision", async () => {
+    await fill(["a", "b", "c"]);
+    const first = await keys.page({ limit: 1 });
+    await keys.delete("a");
+    const { revision } = await keys.put("b", "new");
+    expect(await keys.page({ ...first, limit: 1 })).toMatchObject({
+      entries: [{ value: "b" }],
+      revision: first.revision,
+    });
+    await etcd.client.kv.compact(revision);
+    await expect(keys.page(first)).rejects.toMatchObject({ reason: "compacted" });
+    expect((await keys.page({ cursor: first.cursor })).entries).toMatchObject([{ value: "new" }, { value: "c" }]);
+  });
+
+  it("refuses a cursor that is damaged or belongs to another list", async () => {
+    await fill(["aaa", "aab"]);
+    const { cursor } = await keys.page({ limit: 1 });
+    const damaged = [
+      cursor.slice(0, -1),
+      cursor.slice(1),
+      `${cursor}A`,
+      `${cursor} `,
+      "../",
+      "undefined",
+      [cursor],
+      0,
+      {},
+    ];
+    for (const each of damaged) await expect(keys.page({ cursor: each })).rejects.toThrow(InvalidCursorError);
+    await expect(keys.page({ cursor, reverse: true })).rejects.toThrow(InvalidCursorError);
+    await expect(keys.page({ cursor, prefix: "a" })).rejects.toThrow(InvalidCursorError);
+    await expect(etcd.keyspace("j/").page({ cursor })).rejects.toThrow(InvalidCursorError);
+  });
+
+  it("a cursor from another namespace or from outside the bounds stays within both", async () => {
+    await fill(["a", "b", "c", "d"]);
+    await using tenant = connect(server.endpoint, { namespace: "j/", timeoutMs: 0 });
+    await tenant.keyspace("k/").put("z", "own");
+    const { cursor } = await keys.page({ limit: 1 });
+    expect((await tenant.keyspace("k/").page({ cursor })).entries).toMatchObject([{ key: "z" }]);
+    expect((await keys.page({ cursor, startKey: "c", endKey: "d" })).entries).toMatchObject([{ key: "c" }]);
+  });
+
+  it("a lease is taken by every write, and its release deletes their keys", async () => {
+    {
+      await using lease = await etcd.lease({ ttl: 600 });
+      expect((await keys.put("a", 1, { lease })).lease).toBe(lease.id);
+      await keys.put("b", 1, { lease, ifRevision: 0 });
+      await keys.update("c", () => 1, { lease });
+      await etcd.client.kv.put("k/d", "1", { lease });
+      const then = [keys.op.put("e", 1, { lease }), op.put("k/f", "1", { lease }), keys.op.put("kept", 1)];
+      await etcd.commit({ if: [compare.lease("k/a", "=", lease)], then }, { lease });
+      await keys.put("g", 1, lease);
+      expect([await keys.count(), lease.isHeld()]).toEqual([8, true]);
+      await lease.release();
+      expect([lease.isHeld(), lease.signal.aborted]).toEqual([false, false]);
+      await expect(keys.put("h", 1, { lease })).rejects.toMatchObject({ reason: "leaseNotFound" });
+    }
+    expect(await keysOf(keys.list())).toEqual(["kept"]);
+  });
+
+  it("the signal of a lease reports a revocation and the client's end", async () => {
+    await using lease = await etcd.lease({ ttl: 2 });
+    await etcd.client.lease.revoke(lease.id).catch(() => {});
+    await expect.poll(() => lease.signal.reason?.reason).toBe("leaseNotFound");
+    expect(lease.isHeld()).toBe(false);
+    const other = connect(server.endpoint, { timeoutMs: 0 });
+    await using orphan = await other.lease({ ttl: 600 });
+    other.close();
+    expect([orphan.isHeld(), orphan.signal.aborted]).toEqual([false, true]);
   });
 
   it("names the limit on the operations of a commit", async () => {

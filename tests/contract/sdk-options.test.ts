@@ -14,7 +14,7 @@ import {
   stm,
 } from "@etcd-ts/client";
 import { startEtcd } from "@etcd-ts/server";
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 
 let server;
 let other;
@@ -114,6 +114,11 @@ const holding = async (taking) => {
   await using _ = await taking;
   return await stored("k/held/");
 };
+const leasing = async (granting) => {
+  await using lease = await granting;
+  await other.keyspace("k/held/").put("a", "v", { lease });
+  return await stored("k/held/");
+};
 const from = (options) => (options.withCurrent ? options : { fromRevision: old, ...options });
 
 /** Makes "a" invalid after the loop has shown its first state, and returns the second. */
@@ -143,6 +148,9 @@ const optionValues = () => ({
   prefix: "b",
   limit: 1,
   reverse: true,
+  startKey: "b",
+  endKey: "b",
+  keysOnly: true,
   keepLastValid: true,
   holder: "me",
   requestId: "the program's own",
@@ -152,20 +160,18 @@ const refused = (names) => Object.fromEntries(names.split(" ").map((name) => [na
 const noConditions = refused("revision ifRevision fence if");
 const expiring = { ttl: "v/700 3/900", lease: "v/900 3/900" };
 const following = { prefix: "b,4", keepLastValid: "a,2 b,4", ...refused("revision") };
+const listing = { revision: "1", prefix: "3", limit: "2", reverse: "3 2", startKey: "3", endKey: "2", keysOnly: "- -" };
 const locking = { ttl: "/700", holder: "me/600" };
 const misplaced = { ...noConditions, ...refused("ttl lease") };
 const putA = (options?) => ({ then: [keys.op.put("a", "v", options)] });
 
 /** Each method's call, its result without options, and the options that change the result. All others must not. */
 const methods = {
-  get: [async (o) => values([await keys.get("a", o)]), "2", { revision: "1", ...refused("prefix") }],
+  get: [async (o) => values([await keys.get("a", o)]), "2", { revision: "1", keysOnly: "", ...refused("prefix") }],
   getMany: [async (o) => values(await keys.getMany(["a", "b"], o)), "2 3", { revision: "1 -" }],
-  count: [(o) => keys.count(o), 2, { revision: 1, prefix: 1 }],
-  list: [
-    async (o) => values(await take(keys.list(o))),
-    "2 3",
-    { revision: "1", prefix: "3", limit: "2", reverse: "3 2" },
-  ],
+  count: [(o) => keys.count(o), 2, { revision: 1, prefix: 1, startKey: 1, endKey: 1 }],
+  list: [async (o) => values(await take(keys.list(o))), "2 3", listing],
+  page: [async (o) => values((await keys.page(o)).entries), "2 3", listing],
   remainingTtl: [async (o) => (await keys.remainingTtl("b", o)) <= 900, true, refused("revision")],
   history: [
     async (o) => values(await take(keys.history("a", o))),
@@ -186,7 +192,11 @@ const methods = {
   deleteAll: [
     (o) => written(keys.deleteAll(o)),
     "",
-    { ...misplaced, ...refused("fromRevision withCurrent limit reverse keepLastValid holder requestId"), prefix: "2" },
+    {
+      ...misplaced,
+      ...refused("fromRevision withCurrent limit reverse startKey endKey keysOnly keepLastValid holder requestId"),
+      prefix: "2",
+    },
   ],
   watch: [
     async (o) => values([await first(keys.watch(from(o)))]),
@@ -210,6 +220,7 @@ const methods = {
   tryLock: [(o) => holding(etcd.tryLock("k/held", { ttl: 600, ...o })), "/600", locking],
   campaign: [(o) => holding(etcd.campaign("k/held", "v", { ttl: 600, ...o })), "v/600", { ttl: "v/700" }],
   announce: [(o) => holding(etcd.announce("k/held/a", "v", { ttl: 600, ...o })), "v/600", { ttl: "v/700" }],
+  lease: [(o) => leasing(etcd.lease({ ttl: 600, ...o })), "v/600", { ttl: "v/700" }],
   lead: [(o) => led({ ttl: 600, ...o }), "v/600", { ttl: "v/700" }],
   leader: [(o) => first(etcd.leader("election", o)), "me", {}],
 };
@@ -238,21 +249,6 @@ it("the table has every method", () => {
   expect(names.filter((name) => !withoutCalls.includes(name)).sort()).toEqual(Object.keys(methods).sort());
 });
 
-it.each(Object.entries({ ...methods, ...operations }))(
-  "%s uses, refuses or ignores each option",
-  async (_, [call, plain, changed]) => {
-    const [results, expected] = [{}, {}];
-    for (const name of Object.keys(optionValues())) {
-      await reset();
-      expected[name] = changed[name] ?? plain;
-      results[name] = await (async () => call({ [name]: optionValues()[name] }))().catch((error) =>
-        error instanceof TypeError && error.message.includes(name) && sent.length === 0 ? TypeError : error,
-      );
-    }
-    expect(results).toEqual(expected);
-  },
-);
-
 /** Reads of the low-level client, which takes the same objects as options. */
 const pairs = (kvs) => kvs.map(({ value }) => Buffer.from(value)).join(" ");
 const lowLevel = {
@@ -269,7 +265,7 @@ const lowLevel = {
 
 /** What an object with a point in history as its `revision` does: reads take it, and the others refuse it. */
 const asOfOld = {
-  ...{ get: "1", getMany: "1 -", count: 1, list: "1" },
+  ...{ get: "1", getMany: "1 -", count: 1, list: "1", page: "1" },
   ...Object.fromEntries(Object.keys(lowLevel).map((name) => [name, "1"])),
   ...refused("remainingTtl history watch watchKey follow followWithRevision"),
   ...refused("put update delete deleteAll commit commitWithRevision op.put op.delete"),
@@ -295,6 +291,9 @@ const returned = {
   ],
   announcement: [() => other.announce("here", "v", { ttl: 600 }), refused("deleteAll")],
   entry: [() => other.keyspace("k/").put("a", "1", { lease }), { ...asOfOld, ...leased }],
+  lease: [() => other.lease({ ttl: 900 }), { ...leased, ...refused("deleteAll commit commitWithRevision") }],
+  "listed key": [() => first(other.keyspace("k/").list({ keysOnly: true })), asOfOld],
+  page: [() => other.keyspace("k/").page(), asOfOld],
   "change by a put": [() => first(other.keyspace("k/").watchKey("a", { withCurrent: true })), refused("deleteAll")],
   "change by a deletion": [() => first(other.keyspace("k/").watchKey("z", { withCurrent: true })), asOfOld],
   "followed state": [() => first(other.keyspace("k/").followWithRevision()), asOfOld],
@@ -305,6 +304,7 @@ const returned = {
 it.each(Object.entries(returned))(
   "no field of a returned %s is taken for another option",
   async (_, [make, changed]) => {
+    using warn = vi.spyOn(process, "emitWarning");
     const [results, expected] = [{}, {}];
     for (const [name, [call, plain]] of Object.entries({ ...methods, ...operations, ...lowLevel })) {
       const object = await reset(make);
@@ -313,6 +313,24 @@ it.each(Object.entries(returned))(
         error instanceof TypeError && sent.length === 0 ? TypeError : error,
       );
       await object.release?.();
+    }
+    expect(warn).not.toHaveBeenCalled();
+    expect(results).toEqual(expected);
+  },
+);
+
+// This comes after the returned objects, because it uses up warnings that are given only once.
+it.each(Object.entries({ ...methods, ...operations }))(
+  "%s uses, refuses or ignores each option",
+  async (_, [call, plain, changed]) => {
+    using _warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+    const [results, expected] = [{}, {}];
+    for (const name of Object.keys(optionValues())) {
+      await reset();
+      expected[name] = changed[name] ?? plain;
+      results[name] = await (async () => call({ [name]: optionValues()[name] }))().catch((error) =>
+        error instanceof TypeError && error.message.includes(name) && sent.length === 0 ? TypeError : error,
+      );
     }
     expect(results).toEqual(expected);
   },

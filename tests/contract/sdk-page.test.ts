@@ -71,6 +71,7 @@ it("the examples of the SDK's page compile and run", async () => {
       "2 kinds; apples expire in Infinity",
       ...["apples were 3", "apples were 2", "apples were 12"],
       "served hi",
+      ...["day 05-31", "page 2 has 06-01 and is the last", "shared: true"],
       ...["skipped ports/mail", "web 80"],
       "created: true",
       "level is info",

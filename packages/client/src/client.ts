@@ -14,12 +14,13 @@ import { isEtcdError } from "@etcd-ts/api";
 import { AuthClient } from "./auth.js";
 import { Caller, type Credentials } from "./caller.js";
 import { ClusterClient } from "./cluster.js";
+import { ignored } from "./ignored-options.js";
 import { type Bytes, toBytes } from "./keys.js";
 import { KvClient } from "./kv.js";
 import { LeaseClient } from "./lease.js";
 import { MaintenanceClient } from "./maintenance.js";
 import { Namespace } from "./namespace.js";
-import { check, checkOptions, is, oneOf, type Rule } from "./options.js";
+import { check, checkOptions, is, oneOf, type Rule, type Rules } from "./options.js";
 import { QuotaClient } from "./quota.js";
 import { attemptsMax } from "./retry.js";
 import { SocketTransport, type TlsOptions } from "./socket-transport.js";
@@ -134,6 +135,18 @@ const clientRules: Readonly<Record<keyof EtcdClientOptions | keyof TransportClie
   attemptsMax: is.number,
 };
 
+/** Source: ioredis, node-redis, npm etcd3, NATS. */
+const otherClientRules: Rules = {
+  ...ignored("keyPrefix prefix", 'use "namespace"', ["namespace"]),
+  ...ignored("auth password pass token", 'use "credentials: { username, password }" or "credentials: { token }"', [
+    "credentials",
+  ]),
+  ...ignored("ssl secure ca cert caFile certFile rootCertificate", 'use "tls: { ca, cert, key }"', ["tls"]),
+  ...ignored("commandTimeout requestTimeout defaultCallOptions", 'use "timeoutMs"', ["timeoutMs"]),
+  ...ignored("connectTimeout connectionTimeout", 'use "dialTimeoutMs"', ["dialTimeoutMs"]),
+  ...ignored("waitOnFirstConnect", 'use "waitForReady: true"'),
+};
+
 /** A client of a cluster, with all services of etcd. `connect` offers a simpler API for most of them. */
 export class EtcdClient {
   readonly kv: KvClient;
@@ -154,7 +167,7 @@ export class EtcdClient {
 
   /** Throws TypeError for an invalid endpoint, and for a misspelt option. */
   constructor(given: EtcdClientOptions | TransportClientOptions) {
-    const options = checkOptions("a client", given, clientRules);
+    const options = checkOptions("a client", given, { ...otherClientRules, ...clientRules });
     const clock = ("clock" in options ? options.clock : undefined) ?? nodeClock;
     const { credentials, timeoutMs = defaultTimeoutMs } = options;
     const dialTimeoutMs = ("dialTimeoutMs" in options ? options.dialTimeoutMs : undefined) ?? defaultDialTimeoutMs;

@@ -15,7 +15,8 @@ export { type Isolation, type StmOptions, stm, type Transaction } from "./concur
 export { CompactedError, isCompactedError, UnreachableError } from "./errors.js";
 export type { Announcement } from "./etcd/announcement.js";
 export { bytes, type Codec, InvalidValueError, json, text } from "./etcd/codec.js";
-export type { Change, Entry } from "./etcd/entries.js";
+export { InvalidCursorError } from "./etcd/cursor.js";
+export type { Change, Entry, ListedKey } from "./etcd/entries.js";
 export { connect, Etcd } from "./etcd/etcd.js";
 export type { ExpiryOptions } from "./etcd/expiry.js";
 export type { FollowedState } from "./etcd/follow.js";
@@ -26,9 +27,9 @@ export {
   type KeyspaceCompares,
   type KeyspaceOps,
   type KeyspaceOptions,
-  type ListOptions,
-  type PrefixOptions,
 } from "./etcd/keyspace.js";
+export type { Lease } from "./etcd/lease.js";
+export type { KeyspacePageOptions, ListOptions, Page, PrefixOptions } from "./etcd/listing.js";
 export { HistoryChangedError } from "./history-check.js";
 export { KeepAlive, type KeepAliveOptions } from "./keep-alive.js";
 export { type Bytes, type RangeOptions, toBytes, toText } from "./keys.js";

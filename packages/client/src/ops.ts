@@ -18,6 +18,7 @@ import {
   RangeRequest_SortOrder,
   RangeRequest_SortTarget,
 } from "@etcd-ts/api/etcdserverpb";
+import { otherConditionRules, otherTtlRules } from "./ignored-options.js";
 import { type Bytes, type RangeOptions, toBytes, wireRange } from "./keys.js";
 import {
   type Advice,
@@ -29,7 +30,6 @@ import {
   isEntry,
   isLock,
   oneOf,
-  otherTtlRules,
   type Rule,
   type Rules,
   whenSet,
@@ -60,8 +60,8 @@ export interface GetOptions extends RangeOptions {
 
 /** How a value is written. */
 export interface PutOptions {
-  /** The key is deleted with this lease; 0 means that it has no lease. */
-  readonly lease?: bigint | undefined;
+  /** The key is deleted with this lease, which is given by itself or by its id; 0 means that it has no lease. */
+  readonly lease?: bigint | { readonly id: bigint } | undefined;
   /** Returns the pair that is overwritten. */
   readonly prevKv?: boolean | undefined;
   /** Keeps the value or the lease that the key has; it must exist. */
@@ -138,6 +138,7 @@ const noRevision: Advice = (value, { prefix, fromKey, rangeEnd }) =>
 /** These options of a keyspace's writes are refused here, because they would be ignored silently. */
 export const deleteRules: Rules = {
   ...requestRules,
+  ...otherConditionRules({ absent: conditionAdvice, exists: conditionAdvice, unchanged: conditionAdvice }),
   ifRevision: conditionAdvice,
   fence: exceptFor([isLock], whenSet('use a transaction with the fence in "compare"')),
   revision: exceptFor([isLock], noRevision),
@@ -193,7 +194,7 @@ export function putRequest(key: Bytes, value: Bytes, given: PutOptions = {}): Pu
   return {
     key: toBytes(key),
     value: toBytes(value),
-    lease: options.lease,
+    lease: options.lease as bigint | undefined,
     prevKv: options.prevKv,
     ignoreValue: options.ignoreValue,
     ignoreLease: options.ignoreLease,
@@ -257,7 +258,7 @@ export const compare: {
   readonly version: Compares<number>;
   readonly createRevision: Compares<number>;
   readonly modRevision: Compares<number>;
-  readonly lease: Compares<bigint>;
+  readonly lease: Compares<bigint | { readonly id: bigint }>;
 } = {
   value: (key, operator, value, range) => ({
     ...base(key, operator, "VALUE", range),
@@ -277,7 +278,7 @@ export const compare: {
   }),
   lease: (key, operator, value, range) => ({
     ...base(key, operator, "LEASE", range),
-    targetUnion: { kind: "lease", value: checked(value, is.id) },
+    targetUnion: { kind: "lease", value: checked(value, is.id) as bigint },
   }),
 };
 

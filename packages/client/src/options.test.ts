@@ -61,6 +61,7 @@ describe("a mistake in the arguments", () => {
     ['watch has no option "startRevision"', () => keys.watch({ startRevision: 3 })],
     ['lock has no option "timeout"', () => etcd.lock("l", { timeout: 3 })],
     ['has no option "credential"', () => js.connect("127.0.0.1:1", { credential: { token: "a" } })],
+    ["use connect(endpoints, options)", () => js.connect({ hosts: "127.0.0.1:1" })],
     ["credentials", () => js.connect("127.0.0.1:1", { credentials: { user: "a", password: "b" } })],
     ["lease of put must be a bigint", () => keys.put("k", "v", { lease: 5 })],
     ["ttl of put must be a positive integer", () => keys.put("k", "v", { ttl: 0 })],
@@ -197,6 +198,28 @@ it.each([
 ])("connect does not show the query of %s", (endpoint) => {
   expect(() => connect(endpoint)).toThrow(/^(?!.*secret).*is not host:port/);
 });
+
+it.each([
+  ["http", "destroy"],
+  ["http", "end"],
+  ["http", "resetAndDestroy"],
+  ["https", "destroy"],
+  ["https", "resetAndDestroy"],
+])(
+  "a proxy without a member is among the causes of a failed %s connection that it ends with %s",
+  async (scheme, end) => {
+    const server = createServer((socket) =>
+      socket
+        .on("error", () => {})
+        .resume()
+        [end](),
+    );
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void server.close());
+    await using etcd = connect(`${scheme}://127.0.0.1:${(server.address() as AddressInfo).port}`, { timeoutMs: 0 });
+    await expect(etcd.keyspace("").get("k")).rejects.toThrow(/member down.*proxy.*tls.*waitForReady: true/i);
+  },
+);
 
 it("a call that reaches no server does not show an endpoint's query", async () => {
   const server = createServer((socket) => socket.destroy());

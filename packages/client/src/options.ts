@@ -14,17 +14,19 @@ export interface Rule {
   accepts(value: unknown): boolean;
   /** A value of another type, or a similar name, is taken for the program's own property, and ignored. */
   readonly isLenient?: boolean;
+  /** A similar name is ignored, because releases without the option ignored it. */
+  readonly isNew?: boolean;
 }
 
 /** Says what to do instead of giving an option that the method lacks, or returns undefined if ignoring it does no harm. */
-export type Advice = (value: unknown, options: Readonly<Record<string, unknown>>) => string | undefined;
+export type Advice = (value: unknown, options: Readonly<Record<string, unknown>>, method: string) => string | undefined;
 
 /** Refuses an option unless its value, such as `false` or 0, asks for nothing. */
 export function whenSet(advice: string): Advice {
   return (value) => (value ? advice : undefined);
 }
 
-/** Whether the options are a lock, a mutex or a term. A program passes one for its `signal`, as the types allow. */
+/** Whether the options are a lock, a mutex, a term or a lease. A program passes one for its `signal`, as the types allow. */
 export function isLock(options: object): boolean {
   return "signal" in options && "isHeld" in options;
 }
@@ -48,16 +50,10 @@ export function isEntry(options: object): boolean {
 
 /** Applies a refusal except to these kinds of objects, whose other properties ask for nothing. */
 export function exceptFor(kinds: readonly ((options: object) => boolean)[], advice: Advice | string): Advice {
-  return (value, options) => {
+  return (value, options, method) => {
     if (kinds.some((isKind) => isKind(options))) return undefined;
-    return typeof advice === "string" ? advice : advice(value, options);
+    return typeof advice === "string" ? advice : advice(value, options, method);
   };
-}
-
-/** Refuses the names that other libraries have for a TTL, unless the write expires anyway. */
-export function otherTtlRules(advice: string): Rules {
-  const rule: Advice = (value, { ttl, lease }) => (value && !ttl && !lease ? advice : undefined);
-  return { ttlMs: rule, ttlMillis: rule, ttlSec: rule, ttlSecs: rule, ttlSeconds: rule };
 }
 
 /** The options of a method, by name. A string stands for a name that the method lacks, and says what to do instead. */
@@ -80,6 +76,11 @@ function toNumber(value: unknown): unknown {
 function toInteger(value: unknown): unknown {
   const number = toNumber(value === null ? 0 : value);
   return typeof number === "number" ? Math.trunc(number) : number;
+}
+
+function toLeaseId(value: unknown): unknown {
+  if (isObject(value) && "id" in value) return value.id;
+  return typeof value === "string" && /^(-?\d+|0x[\da-f]+)$/i.test(value) ? BigInt(value) : value;
 }
 
 function toByteArray(value: unknown): unknown {
@@ -139,8 +140,8 @@ export const is: Readonly<Record<RuleName, Rule>> = {
     accepts: (value) => typeof value === "number" && !Number.isNaN(value),
   },
   id: {
-    expected: "a bigint",
-    convert: (value) => (typeof value === "string" && /^(-?\d+|0x[\da-f]+)$/i.test(value) ? BigInt(value) : value),
+    expected: "a bigint or a lease",
+    convert: toLeaseId,
     accepts: (value) => typeof value === "bigint",
   },
   function: { expected: "a function", accepts: (value) => typeof value === "function" },
@@ -223,14 +224,16 @@ function checkValues(method: string, options: object, rules: Rules): object {
 }
 
 function refuseMistake(method: string, name: string, options: Readonly<Record<string, unknown>>, rules: Rules): void {
-  const known = Object.keys(rules).filter((each) => typeof rules[each] === "object" && rules[each].isLenient !== true);
+  const known = Object.entries(rules).flatMap(([each, rule]) =>
+    typeof rule === "object" && rule.isLenient !== true && rule.isNew !== true ? each : [],
+  );
   // If the option itself is also present, a similar name is the program's own property.
   const meant = misspeltName(
     name,
     known.filter((each) => !(each in options)),
   );
   const rule = Object.hasOwn(rules, name) ? rules[name] : meant && `did you mean "${meant}"?`;
-  const advice = typeof rule === "function" ? rule(options[name], options) : rule;
+  const advice = typeof rule === "function" ? rule(options[name], options, method) : rule;
   if (advice !== undefined) throw new TypeError(`${method} has no option ${JSON.stringify(name)}; ${advice}`);
 }
 

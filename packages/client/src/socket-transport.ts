@@ -66,6 +66,9 @@ const redialIntervalMs = 250;
 const refusalSigns =
   /alert (unknown ca|bad certificate|handshake failure)|peer closed|ECONNRESET|EPIPE|before the server responded/;
 
+/** How an attempt ends when the server may only be down for now. */
+const outageSigns = /behind a proxy|ECONNREFUSED|ENOENT|E(HOST|NET)UNREACH/;
+
 interface Waiter {
   readonly resolve: (connection: Connection) => void;
   readonly reject: (error: unknown) => void;
@@ -240,7 +243,8 @@ export class SocketTransport implements Transport {
     if (this.#wasReady || this.#options.waitForReady || !this.#servers.every(({ isDown }) => isDown)) return;
     if (this.#mayBeStarting()) return;
     this.#downSinceMs = undefined;
-    const why = this.#whyNotReady();
+    const mayComeUp = this.#servers.some(({ why }) => outageSigns.test(why));
+    const why = this.#whyNotReady() + (mayComeUp ? "; to wait for a server, connect with waitForReady: true" : "");
     for (const server of this.#servers) server.rest();
     for (const waiter of [...this.#waiters]) waiter.reject(new UnreachableError(why));
   }
@@ -408,14 +412,18 @@ function socketAuthority(path: string): string {
   return encodeURI(path.slice(path.lastIndexOf("/") + 1)) || "localhost";
 }
 
+/** A TCP proxy accepts a connection first, and closes it when it finds no member to pass it to. */
+const behindProxy = "is the member down or restarting, perhaps behind a proxy or load balancer";
+
 /** Advice for the user, where the system's error message gives none. */
 const advice: readonly { readonly sign: RegExp; readonly isSecure: boolean; readonly text: string }[] = [
   { sign: /signed by unknown authority/, isSecure: true, text: "give the authority that signed it as tls.ca" },
   {
-    sign: /wrong version number|packet length too long|before secure TLS/i,
+    sign: /wrong version number|packet length too long/i,
     isSecure: true,
     text: "does the server speak TLS?",
   },
+  { sign: /before secure TLS/i, isSecure: true, text: `${behindProxy}? If not, does the server speak TLS?` },
   {
     sign: /alert (certificate required|bad certificate|unknown ca|handshake failure)/i,
     isSecure: true,
@@ -424,15 +432,16 @@ const advice: readonly { readonly sign: RegExp; readonly isSecure: boolean; read
   { sign: /alert no application protocol/, isSecure: true, text: "is the member quarantined?" },
   // A Node server that refuses a client certificate only closes the connection.
   {
-    sign: /peer closed|ECONNRESET/,
+    sign: /before the server responded|peer closed|ECONNRESET|EPIPE/,
     isSecure: true,
-    text: "does the server want tls.cert and tls.key of a client it knows?",
+    text: `${behindProxy}, or does the server want tls.cert and tls.key of a client it knows?`,
   },
   {
-    sign: /before the server responded|peer closed|ECONNRESET|_ERROR: /,
+    sign: /before the server responded|peer closed|ECONNRESET|EPIPE/,
     isSecure: false,
-    text: "does the server want TLS (https://)?",
+    text: `${behindProxy}, or does the server want TLS (https://)?`,
   },
+  { sign: /_ERROR: /, isSecure: false, text: "does the server want TLS (https://)?" },
 ];
 
 function explained(why: string, { isSecure }: { readonly isSecure: boolean }): string {

@@ -15,6 +15,9 @@ export interface Entry<T> {
   readonly lease: bigint;
 }
 
+/** An entry that was listed with `keysOnly`. */
+export type ListedKey = Pick<Entry<unknown>, "key" | "revision">;
+
 /** `previous` is absent where there was nothing before, it has been compacted, or it cannot be decoded. */
 export type Change<T> =
   | { readonly type: "put"; readonly entry: Entry<T>; readonly previous?: Entry<T> }
@@ -75,6 +78,10 @@ export class Entries<T> {
       this.#onInvalid(error as InvalidValueError);
       return undefined;
     }
+  }
+
+  listedKey(kv: KeyValue): ListedKey {
+    return { key: this.#nameOf(kv), revision: kv.modRevision };
   }
 
   async *changes(events: AsyncIterable<Event>): AsyncGenerator<Change<T>, void, undefined> {

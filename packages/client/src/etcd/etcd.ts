@@ -11,10 +11,11 @@
 import { EtcdError, isEtcdError } from "@etcd-ts/api";
 import type { CallOptions } from "../caller.js";
 import { EtcdClient, type EtcdClientOptions } from "../client.js";
+import { ignored, warnOnce } from "../ignored-options.js";
 import { toText } from "../keys.js";
 import type { Loop } from "../leavable.js";
 import { type Compare, compareList, type Op, opList, type Txn } from "../ops.js";
-import { callRules, check, checkOptions, is, lenientCallRules, type Rules } from "../options.js";
+import { callRules, check, checkOptions, is, lenientCallRules, type Rule, type Rules } from "../options.js";
 import type { ConnectionStatus, StatusListener } from "../status.js";
 import { type LoopCall, loopCall } from "../whole-call.js";
 import { type Announcement, announce } from "./announcement.js";
@@ -33,9 +34,13 @@ import {
   tryHoldLock,
 } from "./held.js";
 import { Keyspace, type KeyspaceOptions } from "./keyspace.js";
+import { holdLease, type Lease } from "./lease.js";
 import { besideTxnRules } from "./method-rules.js";
 
 const defaultEndpoint = "localhost:2379";
+const connectForm = "use connect(endpoints, options)";
+const endpointsRule: Rule = { ...is.array, expected: `the endpoints (${connectForm})` };
+const misplacedEndpoints: Rules = ignored("endpoints endpoint hosts host servers url", connectForm);
 const commitRules: Rules = {
   if: compareList,
   then: opList,
@@ -56,12 +61,22 @@ interface Commit {
  * A connection to a cluster, which is made at the first call. Endpoints are `host:port` or http, https, unix or unixs
  * URLs, in an array or separated by commas; default `localhost:2379`. Throws TypeError for an invalid endpoint.
  */
+export function connect(endpoints?: string | readonly string[], options?: Omit<EtcdClientOptions, "endpoints">): Etcd;
 export function connect(
-  endpoints: string | readonly string[] = defaultEndpoint,
+  given?: string | readonly string[],
   options: Omit<EtcdClientOptions, "endpoints"> = {},
+  third?: unknown,
 ): Etcd {
+  const endpoints = given === undefined ? defaultEndpoint : given;
+  const list = check(
+    "the first argument of connect",
+    typeof endpoints === "string" ? splitEndpoints(endpoints) : endpoints,
+    endpointsRule,
+  );
   check("the options of connect", options, is.object);
-  const list = typeof endpoints === "string" ? splitEndpoints(endpoints) : endpoints;
+  if (given === undefined) checkOptions("connect", { ...options }, misplacedEndpoints);
+  if (Array.isArray(options)) warnOnce("connect ignores an array as its second argument", connectForm);
+  if (is.object.accepts(third)) warnOnce("connect ignores its third argument", connectForm);
   return new Etcd(new EtcdClient({ ...options, endpoints: list, waitForReady: options.waitForReady ?? false }));
 }
 
@@ -138,6 +153,11 @@ export class Etcd implements AsyncDisposable {
   /** Keeps a key in place until it is released; puts it again when it was deleted or its lease was lost. */
   announce(key: string, value: string, options: HoldOptions = {}): Promise<Announcement> {
     return announce(this.client, key, value, options);
+  }
+
+  /** Grants a lease for keys to share, waiting through outages, and renews it until it is released or lost. */
+  lease(options: HoldOptions = {}): Promise<Lease> {
+    return holdLease(this.client, options);
   }
 
   /** Does `then` if all conditions hold, otherwise `else`, at one revision; resolves with whether they held. */

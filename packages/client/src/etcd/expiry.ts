@@ -10,8 +10,8 @@ import { beforeWrite, wholeCall } from "../whole-call.js";
 
 /** When a written key is deleted. At most one of the two; by default never. */
 export interface ExpiryOptions extends CallOptions {
-  /** The key is deleted with this lease. */
-  readonly lease?: bigint | undefined;
+  /** The key is deleted with this lease: one of `Etcd.lease`, or an id. */
+  readonly lease?: bigint | { readonly id: bigint } | undefined;
   /** The key is deleted after this many seconds, unless it is written again. The server raises a TTL below its minimum. */
   readonly ttl?: number | undefined;
 }
@@ -19,11 +19,16 @@ export interface ExpiryOptions extends CallOptions {
 /** The most times that one write is granted its leases, if they have expired each time before it arrived. */
 const grantsMax = 3;
 
-export function checkExpiry<T extends ExpiryOptions>(method: string, options: T, rules: Rules): T {
+/** In the result, a lease is its id. */
+export function checkExpiry<T extends ExpiryOptions>(
+  method: string,
+  options: T,
+  rules: Rules,
+): Omit<T, "lease"> & { readonly lease?: bigint } {
   const checked = checkOptions(method, options, rules);
   if (checked.ttl !== undefined && checked.lease !== undefined)
     throw new TypeError(`${method} takes ttl or lease, not both`);
-  return checked;
+  return checked as T & { readonly lease?: bigint };
 }
 
 /**

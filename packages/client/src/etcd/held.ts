@@ -9,6 +9,7 @@ import { ConcurrencyError } from "../concurrency/errors.js";
 import { Ownership } from "../concurrency/ownership.js";
 import { mayJoinAgain, Queue, queuePrefix, timeoutError } from "../concurrency/queue.js";
 import { Session } from "../concurrency/session.js";
+import { ignored, otherExpiryNames, otherTtlNames } from "../ignored-options.js";
 import { type Compare, compare } from "../ops.js";
 import { callRules, check, checkOptions, is, lenientCallRules, lockRevision, type Rules } from "../options.js";
 import { aborted, backOff, boundedInScope, isRateLimited, persistently, throwIfOver } from "../persist.js";
@@ -52,8 +53,18 @@ export interface LockOptions extends HoldOptions {
 /** The options of `Etcd.lead`, which has no timeout. */
 export type LeadOptions = Omit<HoldOptions, "timeoutMs">;
 
-export const holdRules: Rules = { ...lenientCallRules, ttl: is.number };
-const lockRules: Rules = { ...holdRules, holder: is.string };
+export const holdRules: Rules = {
+  ...lenientCallRules,
+  ...ignored(`${otherTtlNames} ${otherExpiryNames} duration lockTimeout leaseTtl`, 'use "ttl", in seconds', ["ttl"]),
+  ...ignored("lease", 'it has a lease of its own, whose seconds are "ttl"'),
+  ttl: is.number,
+};
+const lockRules: Rules = {
+  ...holdRules,
+  ...ignored("acquireTimeout retryCount retries waitMs", 'use "timeoutMs", or tryLock', ["timeoutMs", "signal"]),
+  ...ignored("ifAvailable", "use tryLock"),
+  holder: is.string,
+};
 const leadRules: Rules = { ...holdRules, timeoutMs: 'use "signal"' };
 const defaultTtl = 10;
 

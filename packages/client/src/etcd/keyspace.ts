@@ -5,18 +5,26 @@ import { bounded } from "../bounds.js";
 import type { CallOptions } from "../caller.js";
 import type { EtcdClient } from "../client.js";
 import { ConcurrencyError } from "../concurrency/errors.js";
-import { pageLimit } from "../kv.js";
+import { warnOfSecondArgument } from "../ignored-options.js";
 import type { Loop } from "../leavable.js";
 import { type Compare, compare, type ExpiringOp, type Op, op } from "../ops.js";
 import { check, checkOptions, is } from "../options.js";
 import { beforeWrite, loopCall, wholeCall } from "../whole-call.js";
 import type { Codec, InvalidValueError } from "./codec.js";
-import { type Change, Entries, type Entry, entryOf } from "./entries.js";
+import { type Change, Entries, type Entry, entryOf, type ListedKey } from "./entries.js";
 import { checkExpiry, type ExpiryOptions, expiringTxn } from "./expiry.js";
 import { type FollowedState, followPrefix, valuesOf } from "./follow.js";
 import { keyHistory } from "./history.js";
+import {
+  type KeysOnly,
+  type KeyspacePageOptions,
+  Listing,
+  type ListOptions,
+  type Page,
+  type PrefixOptions,
+} from "./listing.js";
 import { checkDeleteAll, rulesOf } from "./method-rules.js";
-import { currentAndLaterEvents, readKeys, readPages, watchEvents } from "./reads.js";
+import { currentAndLaterEvents, readKeys, watchEvents } from "./reads.js";
 
 /** The options of `Etcd.keyspace`. */
 export interface KeyspaceOptions {
@@ -25,21 +33,6 @@ export interface KeyspaceOptions {
    * ends the loop. Default: a process warning.
    */
   readonly onInvalid?: ((error: InvalidValueError) => void) | undefined;
-}
-
-/** A part of a keyspace. */
-export interface PrefixOptions extends CallOptions {
-  /** Only the keys that start with this, after the keyspace's own prefix. */
-  readonly prefix?: string | undefined;
-}
-
-export interface ListOptions extends PrefixOptions {
-  /** Reads the keys as they were at this revision; 0 means now. */
-  readonly revision?: number | undefined;
-  /** At most this many entries are returned; 0 means no limit. */
-  readonly limit?: number | undefined;
-  /** Lists by descending key. */
-  readonly reverse?: boolean | undefined;
 }
 
 /** Where a watch begins. It takes at most one of the two. */
@@ -83,7 +76,9 @@ export class Keyspace<T> {
     put: (key, value, options = {}): ExpiringOp => {
       const { ttl, ...rest } = checkExpiry("op.put", options, rulesOf.opPut);
       this.#checkNoExpiryIsLost({ ttl, lease: rest.lease });
-      const put = op.put(this.#entries.fullKey(key), this.#entries.encode(key, value), rest);
+      // The low-level client would judge these again, without knowing of the `ttl`.
+      const passed = Object.entries(rest).filter(([name]) => typeof rulesOf.opPut[name] !== "function");
+      const put = op.put(this.#entries.fullKey(key), this.#entries.encode(key, value), Object.fromEntries(passed));
       return ttl === undefined ? put : { ...put, ttl };
     },
     delete: (key, options?: unknown) => {
@@ -98,16 +93,18 @@ export class Keyspace<T> {
   };
   readonly #client: EtcdClient;
   readonly #entries: Entries<T>;
+  readonly #listing: Listing<T>;
   /** The name of an expiry option that was given to the keyspace, where it has no effect. */
   readonly #misplacedExpiry: string | undefined;
 
   constructor(client: EtcdClient, prefix: string, codec: Codec<T>, options: KeyspaceOptions = {}) {
     // A program that only reads or only writes needs only one half of a codec.
     check("the codec's encode or decode", codec?.encode ?? codec?.decode, is.function);
-    const { onInvalid = warnOfInvalid } = checkOptions("keyspace", options, { onInvalid: is.function });
+    const { onInvalid = warnOfInvalid } = checkOptions("keyspace", options, rulesOf.keyspace);
     this.#misplacedExpiry = (["ttl", "lease"] as const).find((name) => (options as ExpiryOptions)[name]);
     this.#client = client;
     this.#entries = new Entries(check("the prefix", prefix, is.name), codec, onInvalid);
+    this.#listing = new Listing(client, this.#entries);
   }
 
   /** Reads a key now, or as it was at `revision`. Rejects with `InvalidValueError` when the value cannot be decoded. */
@@ -128,10 +125,10 @@ export class Keyspace<T> {
   }
 
   /** The number of keys, including those whose values cannot be decoded. */
-  async count(options: PrefixOptions & Pick<ListOptions, "revision"> = {}): Promise<number> {
-    const { prefix = "", revision, signal, timeoutMs, metadata } = checkOptions("count", options, rulesOf.count);
-    const range = { prefix: true, countOnly: true, revision, signal, timeoutMs, metadata };
-    return (await this.#client.kv.get(this.#entries.fullKey(prefix), range)).count;
+  count(options?: Omit<ListOptions, "limit" | "reverse">): Promise<number>;
+  async count(options: ListOptions = {}, second?: unknown): Promise<number> {
+    warnOfSecondArgument("count", second);
+    return this.#listing.count(checkOptions("count", options, rulesOf.count));
   }
 
   /** Whole seconds until the key expires; Infinity when it never does, and undefined when there is no such key. */
@@ -229,17 +226,34 @@ export class Keyspace<T> {
   }
 
   /** Deletes every key of the keyspace, or of a part of it, at one revision. Resolves with their number. */
-  async deleteAll(options: PrefixOptions = {}): Promise<number> {
+  deleteAll(options?: PrefixOptions): Promise<number>;
+  async deleteAll(options: PrefixOptions = {}, second?: unknown): Promise<number> {
+    warnOfSecondArgument("deleteAll", second);
     const { prefix = "", signal, timeoutMs, metadata } = checkDeleteAll(options);
     const range = { prefix: true, signal, timeoutMs, metadata };
     return (await this.#client.kv.delete(this.#entries.fullKey(prefix), range)).deleted;
   }
 
   /** The entries by ascending key, however many, all at one revision. */
-  list(options: ListOptions = {}): Loop<Entry<T>> {
+  list(options: ListOptions & KeysOnly): Loop<ListedKey>;
+  list(options?: ListOptions): Loop<Entry<T>>;
+  list(options: ListOptions = {}, second?: unknown): Loop<ListedKey> {
+    warnOfSecondArgument("list", second);
     const checked = checkOptions("list", options, rulesOf.list);
     if ((checked.limit ?? 0) < 0) throw new TypeError("the option limit of list must not be negative");
-    return loopCall(this.#client.clock, checked, (call) => this.#list(checked, call));
+    return loopCall(this.#client.clock, checked, (call) => this.#listing.list(checked, call));
+  }
+
+  /**
+   * One page of what `list` yields, and a cursor for the next. Each page shows the current keys, so a compaction does not affect
+   * a cursor. For pages of one state, pass the first page's `revision` too; that rejects with the reason `compacted` once it is
+   * gone. Rejects with `InvalidCursorError` for a cursor that is damaged or belongs to another list.
+   */
+  page(options: KeyspacePageOptions & KeysOnly): Promise<Page<ListedKey>>;
+  page(options?: KeyspacePageOptions): Promise<Page<Entry<T>>>;
+  async page(options: KeyspacePageOptions = {}, second?: unknown): Promise<Page<ListedKey>> {
+    warnOfSecondArgument("page", second);
+    return this.#listing.page(checkOptions("page", options, rulesOf.page));
   }
 
   /**
@@ -247,7 +261,9 @@ export class Keyspace<T> {
    * were missed, and `HistoryChangedError` after a restore. Without `fromRevision` or `withCurrent` it begins when the server has
    * registered it, so a change made meanwhile may be left out.
    */
-  watch(options: WatchStart & PrefixOptions = {}): Loop<Change<T>> {
+  watch(options?: WatchStart & PrefixOptions): Loop<Change<T>>;
+  watch(options: WatchStart & PrefixOptions = {}, second?: unknown): Loop<Change<T>> {
+    warnOfSecondArgument("watch", second);
     const checked = checkOptions("watch", options, rulesOf.watch);
     return this.#watch(this.#entries.fullKey(checked.prefix ?? ""), { prefix: true }, checked);
   }
@@ -273,12 +289,16 @@ export class Keyspace<T> {
    * All values by key: now, and again after each change; changes that happen while the loop is busy are shown together. After an
    * outage, a compaction or a restore it reads the keys again, and may then repeat the last state. Each map is a copy.
    */
-  follow(options: FollowOptions = {}): Loop<ReadonlyMap<string, T>> {
+  follow(options?: FollowOptions): Loop<ReadonlyMap<string, T>>;
+  follow(options: FollowOptions = {}, second?: unknown): Loop<ReadonlyMap<string, T>> {
+    warnOfSecondArgument("follow", second);
     return this.#follow(options, valuesOf);
   }
 
   /** Works like `follow`, with the revision of each state. */
-  followWithRevision(options: FollowOptions = {}): Loop<FollowedState<T>> {
+  followWithRevision(options?: FollowOptions): Loop<FollowedState<T>>;
+  followWithRevision(options: FollowOptions = {}, second?: unknown): Loop<FollowedState<T>> {
+    warnOfSecondArgument("followWithRevision", second);
     return this.#follow(options, (states) => states);
   }
 
@@ -309,21 +329,6 @@ export class Keyspace<T> {
         events(this.#client, key, { ...call, ...range, startRevision: fromRevision, prevKv: true }),
       ),
     );
-  }
-
-  async *#list(options: ListOptions, call: CallOptions): AsyncGenerator<Entry<T>, void, undefined> {
-    const prefix = this.#entries.fullKey(options.prefix ?? "");
-    let remaining = options.limit || Number.POSITIVE_INFINITY;
-    const limit = Math.min(remaining, pageLimit);
-    const pages = { limit, reverse: options.reverse === true, revision: options.revision ?? 0 };
-    for await (const kvs of readPages(this.#client, prefix, pages, call)) {
-      for (const kv of kvs) {
-        const entry = this.#entries.decodeValid(kv);
-        if (entry === undefined) continue;
-        yield entry;
-        if (--remaining === 0) return;
-      }
-    }
   }
 
   #decode(kv: KeyValue | undefined): Entry<T> | undefined {

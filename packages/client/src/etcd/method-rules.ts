@@ -3,6 +3,7 @@
  * give a wrong result, because programs pass one object to several methods. tests/contract/sdk-options.test.ts has the table.
  */
 
+import { ignored, otherConditionRules, otherExpiryNames, otherTtlRules } from "../ignored-options.js";
 import type { Compare, ExpiringOp, Txn } from "../ops.js";
 import {
   type Advice,
@@ -14,7 +15,7 @@ import {
   isEntry,
   isLock,
   lenientCallRules,
-  otherTtlRules,
+  type Rule,
   type Rules,
   whenSet,
 } from "../options.js";
@@ -36,9 +37,41 @@ const noConditions: Rules = {
 };
 const asIfRevision: Advice = (_, { ifRevision, fence }) =>
   ifRevision === undefined && !fence ? 'use "ifRevision"' : undefined;
-const conditional: Rules = { ...noConditions, ifRevision: is.integer, revision: asIfRevision };
-const operation: Rules = { ...noConditions, ifRevision: asCondition, revision: asCondition };
+const conditional: Rules = {
+  ...noConditions,
+  ...otherConditionRules({
+    absent: 'to write only a key that does not exist, use "ifRevision: 0"',
+    exists: 'use compare.exists(key) in "if" of commit',
+    unchanged: 'use "ifRevision" with the revision of the entry, or 0 for a key that does not exist',
+  }),
+  ifRevision: is.integer,
+  revision: asIfRevision,
+};
+const otherConditions = otherConditionRules({
+  absent: 'use compare.absent(key) in "if" of commit',
+  exists: 'use compare.exists(key) in "if" of commit',
+  unchanged: asCondition,
+});
+const operation: Rules = { ...noConditions, ...otherConditions, ifRevision: asCondition, revision: asCondition };
 const read: Rules = { ...callRules, revision: is.integer };
+const bound: Rule = { ...is.name, isNew: true };
+const counted: Rules = {
+  ...read,
+  ...ignored("start from gt gte after startAfter startkey start_key", 'use "startKey", which is included', [
+    "startKey",
+  ]),
+  ...ignored("end to lt lte before rangeEnd endkey end_key", 'use "endKey", which is left out', ["endKey"]),
+  prefix: is.string,
+  startKey: bound,
+  endKey: bound,
+};
+const listed: Rules = {
+  ...counted,
+  ...ignored("offset skip", 'use page with "cursor"', ["cursor"]),
+  ...ignored("keyOnly keys_only onlyKeys", 'use "keysOnly"', ["keysOnly"]),
+  reverse: is.boolean,
+  keysOnly: { ...is.boolean, isNew: true },
+};
 const watchKey: Rules = {
   ...lenientCallRules,
   fromRevision: is.integer,
@@ -47,20 +80,26 @@ const watchKey: Rules = {
   revision: 'use "fromRevision"',
 };
 /** The low-level client's `prefix: true` asks for what a loop over a keyspace does anyway. */
-const watchedPart: Rules = { prefix: { ...is.string, convert: (value) => (typeof value === "boolean" ? "" : value) } };
+const watchedPart: Rules = {
+  ...ignored("startKey endKey", 'use "prefix"'),
+  prefix: { ...is.string, convert: (value) => (typeof value === "boolean" ? "" : value) },
+};
 
 const noRevision = (advice: string): Advice => exceptFor([isLock], whenSet(advice));
 
 type Method =
-  | ("get" | "getMany" | "count" | "list" | "remainingTtl" | "history")
+  | ("keyspace" | "get" | "getMany" | "count" | "list" | "page" | "remainingTtl" | "history")
   | ("put" | "update" | "delete" | "deleteIfRevision" | "opPut" | "opDelete")
   | ("watch" | "watchKey" | "follow");
 
 export const rulesOf: Readonly<Record<Method, Rules>> = {
+  keyspace: { ...ignored(otherExpiryNames, 'give "ttl" to each write, in seconds'), onInvalid: is.function },
   get: { ...read, serializable: is.boolean, notBefore: is.integer },
   getMany: read,
-  count: { ...read, prefix: is.string },
-  list: { ...read, prefix: is.string, limit: is.limit, reverse: is.boolean },
+  count: counted,
+  list: { ...listed, ...ignored("cursor", 'use page with "cursor"'), limit: is.limit },
+  // A cursor of any type passes here, so that every bad one is an InvalidCursorError.
+  page: { ...listed, limit: is.positive, cursor: { expected: "a cursor", accepts: () => true } },
   remainingTtl: { ...lenientCallRules, revision: noRevision("only the current TTL is known") },
   history: {
     ...lenientCallRules,
@@ -74,6 +113,7 @@ export const rulesOf: Readonly<Record<Method, Rules>> = {
     ...lenientCallRules,
     ...expiry,
     ...noConditions,
+    ...otherConditionRules({ absent: notInUpdate, exists: notInUpdate, unchanged: notInUpdate }),
     ifRevision: notInUpdate,
     revision: exceptFor([isLock, isEntry], notInUpdate),
   },
@@ -114,6 +154,8 @@ function isPlain(value: object): boolean {
   return !isIterable && (prototype === null || Object.getPrototypeOf(prototype) === null);
 }
 
+const expiryBesideTxn = ignored(otherExpiryNames, "use a keyspace's op.put(key, value, { ttl })", ["ttl", "lease"]);
+
 /** Refuses an expiry or a condition that stands beside a transaction, unless the transaction has it or does not need it. */
 export function besideTxnRules({ compare = [], success = [], failure = [] }: Txn): Rules {
   const puts = (): readonly Readonly<Record<"ttl" | "lease", unknown>>[] =>
@@ -123,13 +165,14 @@ export function besideTxnRules({ compare = [], success = [], failure = [] }: Txn
   const inPut =
     (name: "ttl" | "lease"): Advice =>
     (value) => {
-      const isTaken = puts().some((put) => String(put[name]) === String(value));
+      const isTaken = puts().some((put) => String(put[name]) === String(is.id.convert?.(value)));
       const isLost = Boolean(value) && !isTaken && puts().some(({ ttl, lease }) => !ttl && !lease);
       return isLost ? `use a keyspace's op.put(key, value, { ${name} })` : undefined;
     };
   const compares = (value: unknown): boolean =>
     compare.some(({ targetUnion }) => String(targetUnion?.value) === String(value));
   return {
+    ...expiryBesideTxn,
     ttl: inPut("ttl"),
     lease: inPut("lease"),
     revision: (value, { fence }) => (compares(value) || fence ? undefined : asCondition),

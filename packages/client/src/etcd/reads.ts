@@ -1,36 +1,17 @@
 /** Reads of a keyspace that take several calls. Each sees one revision. */
 
-import { isEtcdError, nextKey } from "@etcd-ts/api";
+import { isEtcdError } from "@etcd-ts/api";
 import { createKeyValue, type Event, Event_EventType, type KeyValue } from "@etcd-ts/api/mvccpb";
 import type { CallOptions } from "../caller.js";
 import type { EtcdClient } from "../client.js";
 import { readPairs } from "../concurrency/queue.js";
-import { toBytes, wireRange } from "../keys.js";
+import { toBytes } from "../keys.js";
 import { op } from "../ops.js";
 import { backOff, isTemporary, persistently } from "../persist.js";
 import type { WatchOptions } from "../watch.js";
 
 /** Source: etcd's default of --max-txn-ops. */
 const txnOpsMax = 128;
-
-/** The pairs under a prefix by key, in pages of `limit`. `revision` 0 stands for that of the first page. */
-export async function* readPages(
-  client: EtcdClient,
-  prefix: string,
-  { limit, reverse, revision }: { readonly limit: number; readonly reverse: boolean; readonly revision: number },
-  call: CallOptions,
-): AsyncGenerator<readonly KeyValue[], void, undefined> {
-  const sort = { by: "KEY", order: reverse ? "DESCEND" : "ASCEND" } as const;
-  for (let { key, rangeEnd } = wireRange(prefix, { prefix: true }); ; ) {
-    const { header, kvs, more } = await client.kv.get(key, { ...call, rangeEnd, sort, limit, revision });
-    if (revision <= 0) revision = header.revision;
-    yield kvs;
-    const last = kvs.at(-1);
-    if (!more || last === undefined) return;
-    if (reverse) rangeEnd = last.key;
-    else key = nextKey(last.key);
-  }
-}
 
 /** The pair of each key, or undefined. */
 export async function readKeys(
