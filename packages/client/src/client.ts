@@ -135,7 +135,7 @@ const clientRules: Readonly<Record<keyof EtcdClientOptions | keyof TransportClie
   attemptsMax: is.number,
 };
 
-/** Source: ioredis, node-redis, npm etcd3, NATS. */
+/** Options of clients such as ioredis, npm etcd3 and NATS. */
 const otherClientRules: Rules = {
   ...ignored("keyPrefix prefix", 'use "namespace"', ["namespace"]),
   ...ignored("auth password pass token", 'use "credentials: { username, password }" or "credentials: { token }"', [

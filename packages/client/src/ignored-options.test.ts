@@ -1,9 +1,8 @@
 import { expect, it, vi } from "vitest";
+import { connect, Etcd, EtcdClient, json, singleConnection } from "./index.js";
 
 /** The warnings of a program that makes the call twice. Every request fails, which shows that its arguments were accepted. */
 async function warningsOf(call) {
-  vi.resetModules();
-  const { connect, Etcd, EtcdClient, json, singleConnection } = await import("./index.js");
   const transport = singleConnection({
     open(_path, _options, receiver) {
       return { sendLast: () => queueMicrotask(() => receiver.onEnd({ code: 3, message: "sent" })), cancel() {} };
@@ -18,13 +17,27 @@ async function warningsOf(call) {
   return warn.mock.calls.map(([message]) => message);
 }
 
+// These come first, because a process gets each warning only once.
+it.each([
+  ({ keys }) => keys.put("a", "v", { EX: 5, ttl: 5, NX: true, ifRevision: 0 }),
+  ({ keys }) => keys.put("a", "v", { EX: 0, NX: false, expireIn: null, requestId: 1 }),
+  ({ keys }) => keys.op.put("a", "v", { EX: 5, ttl: 5 }),
+  ({ keys }) => keys.put("a", "v", { expireIn: 5, lease: 5n }),
+  ({ keys }) => keys.list({ startKeys: 1, cursor: "a", entries: [] }).next(),
+  ({ keys }) => Promise.all([{}].map(keys.count, keys)),
+  ({ etcd }) => etcd.lock("l", { ttlMs: 5000, ttl: 5 }),
+  ({ connect }) => connect("127.0.0.1:1", { endpoints: ["127.0.0.1:1"], keyPrefix: "a/", namespace: "a/" }),
+])("a call that loses nothing gets no warning: %s", async (call) => {
+  expect(await warningsOf(call)).toEqual([]);
+});
+
 it.each([
   [/^put ignores the option "expireIn"; use "ttl", in seconds$/, ({ keys }) => keys.put("a", "v", { expireIn: 5000 })],
   [/"EX".*"ttl"/, ({ keys }) => keys.put("a", "v", { EX: 5 })],
   [/"expiration".*"ttl"/, ({ keys }) => keys.update("a", () => "v", { expiration: { type: "EX", value: 5 } })],
   [/"PX".*"ttl"/, ({ keys }) => keys.op.put("a", "v", { PX: 5 })],
   [/^commit .*"expireIn".*op.put/, ({ etcd, keys }) => etcd.commit({ then: [keys.op.put("a", "v")] }, { expireIn: 5 })],
-  [/"EX".*grant a lease/, ({ etcd }) => etcd.client.kv.put("a", "v", { EX: 5 })],
+  [/"EXAT".*grant a lease/, ({ etcd }) => etcd.client.kv.put("a", "v", { EXAT: 5 })],
   [/"expireIn".*each write/, ({ etcd, json }) => etcd.keyspace("k/", json(), { expireIn: 5 })],
   [/"NX".*"ifRevision: 0"/, ({ keys }) => keys.put("a", "v", { NX: true })],
   [/"NX".*compare.absent/, ({ keys }) => keys.op.put("a", "v", { NX: true })],
@@ -47,17 +60,4 @@ it.each([
   [/third argument/, ({ connect }) => connect("127.0.0.1:1", undefined, { namespace: "a/" })],
 ])("a call goes on with one warning: %s", async (warning, call) => {
   expect(await warningsOf(call)).toEqual([expect.stringMatching(warning)]);
-});
-
-it.each([
-  ({ keys }) => keys.put("a", "v", { EX: 5, ttl: 5, NX: true, ifRevision: 0 }),
-  ({ keys }) => keys.put("a", "v", { EX: 0, NX: false, expireIn: null, requestId: 1 }),
-  ({ keys }) => keys.op.put("a", "v", { EX: 5, ttl: 5 }),
-  ({ keys }) => keys.put("a", "v", { expireIn: 5, lease: 5n }),
-  ({ keys }) => keys.list({ startKeys: 1, cursor: "a", entries: [] }).next(),
-  ({ keys }) => Promise.all([{}].map(keys.count, keys)),
-  ({ etcd }) => etcd.lock("l", { ttlMs: 5000, ttl: 5 }),
-  ({ connect }) => connect("127.0.0.1:1", { endpoints: ["127.0.0.1:1"], keyPrefix: "a/", namespace: "a/" }),
-])("a call that loses nothing gets no warning: %s", async (call) => {
-  expect(await warningsOf(call)).toEqual([]);
 });

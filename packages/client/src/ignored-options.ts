@@ -50,7 +50,7 @@ export function warnOfSecondArgument(method: string, argument: unknown): void {
   warnOnce(`${method} ignores its second argument`, "give all options in the first");
 }
 
-/** Names for an expiry. Source: Deno KV, node-redis, Cloudflare KV, memjs, cookies. */
+/** Names for an expiry, as in Deno KV, node-redis, Cloudflare KV, memjs, cookies. */
 export const otherExpiryNames: string =
   "expireIn expiresIn expire expires expiry expireAt expiresAt expiration expirationTtl maxAge EX PX EXAT PXAT ex px exat pxat";
 /** Names for a TTL with its unit. */
@@ -65,7 +65,7 @@ export function otherTtlRules(advice: string): Rules {
   };
 }
 
-/** Names for the condition of a write. Source: node-redis, NATS KV, Consul, Deno KV, S3, etcd v2. */
+/** Names for the condition of a write, as in node-redis, NATS KV, Consul, Deno KV, S3, etcd v2. */
 export function otherConditionRules(advice: Readonly<Record<"absent" | "exists" | "unchanged", string>>): Rules {
   const unless = ["ifRevision"];
   return {
