@@ -14,19 +14,33 @@ export interface Rule {
   accepts(value: unknown): boolean;
   /** A value of another type, or a similar name, is taken for the program's own property, and ignored. */
   readonly isLenient?: boolean;
+  /** A similar name is ignored, because releases without the option ignored it. */
+  readonly isNew?: boolean;
 }
 
 /** Says what to do instead of giving an option that the method lacks, or returns undefined if ignoring it does no harm. */
-export type Advice = (value: unknown, options: Readonly<Record<string, unknown>>) => string | undefined;
+export type Advice = (value: unknown, options: Readonly<Record<string, unknown>>, method: string) => string | undefined;
 
 /** Refuses an option unless its value, such as `false` or 0, asks for nothing. */
 export function whenSet(advice: string): Advice {
   return (value) => (value ? advice : undefined);
 }
 
-/** Whether the options are a lock, a mutex or a term. A program passes one for its `signal`, as the types allow. */
+/** Whether the options are a lock, a mutex, a term or a lease. A program passes one for its `signal`, as the types allow. */
 export function isLock(options: object): boolean {
   return "signal" in options && "isHeld" in options;
+}
+
+/** A lock has its `revision` under this key too, so that another revision in `{ ...lock, revision }` can be told from it. */
+export const lockRevision: unique symbol = Symbol.for("etcd-ts.lockRevision");
+
+/**
+ * The options that a lock stands for. Its `revision` says when it joined its queue, so a read at that revision would miss the
+ * writes of the holders before it. The signal of a mutex is inherited, and a copy would lose it.
+ */
+function optionsOfLock(lock: Readonly<Record<string | symbol, unknown>>): object {
+  const { signal, revision, [lockRevision]: own = revision } = lock;
+  return { ...lock, signal, revision: revision === own ? undefined : revision, [lockRevision]: null };
 }
 
 /** Whether the options are an entry. A program passes one for its `lease`, as the types allow. */
@@ -36,16 +50,10 @@ export function isEntry(options: object): boolean {
 
 /** Applies a refusal except to these kinds of objects, whose other properties ask for nothing. */
 export function exceptFor(kinds: readonly ((options: object) => boolean)[], advice: Advice | string): Advice {
-  return (value, options) => {
+  return (value, options, method) => {
     if (kinds.some((isKind) => isKind(options))) return undefined;
-    return typeof advice === "string" ? advice : advice(value, options);
+    return typeof advice === "string" ? advice : advice(value, options, method);
   };
-}
-
-/** Refuses the names that other libraries have for a TTL, unless the write expires anyway. */
-export function otherTtlRules(advice: string): Rules {
-  const rule: Advice = (value, { ttl, lease }) => (value && !ttl && !lease ? advice : undefined);
-  return { ttlMs: rule, ttlMillis: rule, ttlSec: rule, ttlSecs: rule, ttlSeconds: rule };
 }
 
 /** The options of a method, by name. A string stands for a name that the method lacks, and says what to do instead. */
@@ -68,6 +76,11 @@ function toNumber(value: unknown): unknown {
 function toInteger(value: unknown): unknown {
   const number = toNumber(value === null ? 0 : value);
   return typeof number === "number" ? Math.trunc(number) : number;
+}
+
+function toLeaseId(value: unknown): unknown {
+  if (isObject(value) && "id" in value) return value.id;
+  return typeof value === "string" && /^(-?\d+|0x[\da-f]+)$/i.test(value) ? BigInt(value) : value;
 }
 
 function toByteArray(value: unknown): unknown {
@@ -127,8 +140,8 @@ export const is: Readonly<Record<RuleName, Rule>> = {
     accepts: (value) => typeof value === "number" && !Number.isNaN(value),
   },
   id: {
-    expected: "a bigint",
-    convert: (value) => (typeof value === "string" && /^(-?\d+|0x[\da-f]+)$/i.test(value) ? BigInt(value) : value),
+    expected: "a bigint or a lease",
+    convert: toLeaseId,
     accepts: (value) => typeof value === "bigint",
   },
   function: { expected: "a function", accepts: (value) => typeof value === "function" },
@@ -178,9 +191,9 @@ export function check<T>(what: string, value: T, rule: Rule): T {
 }
 
 /**
- * Returns the options with their values in the rules' forms: the object itself unless one was converted. Throws TypeError
- * for a value of the wrong type, and for a name that is a misspelling or that the rules refuse. Other properties are left
- * alone, because programs pass their own settings objects.
+ * Returns the options with their values in the rules' forms: the object itself unless it is a lock or one was converted.
+ * Throws TypeError for a value of the wrong type, and for a name that is a misspelling or that the rules refuse. Other
+ * properties are left alone, because programs pass their own settings objects.
  */
 export function checkOptions<T>(method: string, options: T, rules: Rules): T {
   // This is what `condition && { ttl }` gives.
@@ -190,6 +203,11 @@ export function checkOptions<T>(method: string, options: T, rules: Rules): T {
   if (!isObject(options) || containerTag.test(Object.prototype.toString.call(options)) || is.signal.accepts(options)) {
     throw new TypeError(`the options of ${method} must be an object, not ${describe(options)}`);
   }
+  const takesLock = isLock(options) && Object.hasOwn(rules, "signal");
+  return checkValues(method, takesLock ? optionsOfLock(options as Record<string, unknown>) : options, rules) as T;
+}
+
+function checkValues(method: string, options: object, rules: Rules): object {
   let checked = options;
   for (const name of Object.keys(options)) {
     const value = (options as Record<string, unknown>)[name];
@@ -206,14 +224,16 @@ export function checkOptions<T>(method: string, options: T, rules: Rules): T {
 }
 
 function refuseMistake(method: string, name: string, options: Readonly<Record<string, unknown>>, rules: Rules): void {
-  const known = Object.keys(rules).filter((each) => typeof rules[each] === "object" && rules[each].isLenient !== true);
+  const known = Object.entries(rules).flatMap(([each, rule]) =>
+    typeof rule === "object" && rule.isLenient !== true && rule.isNew !== true ? each : [],
+  );
   // If the option itself is also present, a similar name is the program's own property.
   const meant = misspeltName(
     name,
     known.filter((each) => !(each in options)),
   );
   const rule = Object.hasOwn(rules, name) ? rules[name] : meant && `did you mean "${meant}"?`;
-  const advice = typeof rule === "function" ? rule(options[name], options) : rule;
+  const advice = typeof rule === "function" ? rule(options[name], options, method) : rule;
   if (advice !== undefined) throw new TypeError(`${method} has no option ${JSON.stringify(name)}; ${advice}`);
 }
 
