@@ -23,7 +23,7 @@ const long = [
 /** Contracts that our member meets, and Go etcd in the foreign tests: they hold what we think of etcd to it. */
 const contracts = [
   "tests/contract/{auth,auth-streams,certificates,client,client-services,compat-etcd3,examples,sdk,sdk-auth,sdk-faults}.test.ts",
-  "tests/contract/{mirror,sdk-keyspace,sdk-outages,sdk-recipes}.test.ts",
+  "tests/contract/{ctl-import,ctl-ttl,mirror,sdk-keyspace,sdk-outages,sdk-recipes}.test.ts",
 ];
 /** The same tests for the npm package `etcd3` and for our client in its place. */
 const etcd3Contracts = ["tests/contract/etcd3-*.test.ts"];

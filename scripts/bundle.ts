@@ -48,7 +48,11 @@ const bundles: readonly Bundle[] = [
       "log-worker": "packages/server/dist/platform/log.worker.js",
     },
   },
-  { directory: "packages/ctl/bundle", programs: { etcdctl: "packages/ctl/dist/main.js" }, libraries: backupLibraries },
+  {
+    directory: "packages/ctl/bundle",
+    programs: { etcdctl: "packages/ctl/dist/main.js" },
+    libraries: { ...backupLibraries, yaml: "yaml" },
+  },
 ];
 
 /**
@@ -69,6 +73,8 @@ for (const { directory, programs, libraries, threads } of bundles) {
       input: { [name]: input },
       platform: "node",
       plugins: [nativeParts],
+      // Its main file is UMD, which hides its imports from a bundler.
+      resolve: { alias: { "jsonc-parser": resolve("node_modules/jsonc-parser/lib/esm/main.js") } },
       external: name in libraries ? [] : Object.values(libraries),
       logLevel: "warn",
       // One file for the program: a member that only prints its version loads it whole, most of it unread.

@@ -20,7 +20,7 @@ export const packageArrows: Readonly<Record<string, readonly string[]>> = {
   ctl: ["api", "grpc", "backup", "cli", "client"],
   utl: ["api", "raft", "store", "bbolt", "backup", "cli", "server"],
   proxy: ["api", "store", "grpc", "client", "cli", "server"],
-  console: ["api"],
+  console: ["api", "ctl"],
   sim: ["api", "raft", "store", "grpc", "server", "client", "backup", "ctl"],
 };
 
@@ -133,6 +133,8 @@ const zoneRules: readonly { readonly path: RegExp; readonly zone: Zone }[] = [
     path: /^packages\/server\/src\/(platform\/|(.*\/)?main\.ts$|.*\.worker\.ts$)/,
     zone: "real",
   },
+  // The console runs this code in a browser.
+  { path: /^packages\/ctl\/src\/transfer\//, zone: "ported" },
   { path: /^packages\/utl\/src\/platform\//, zone: "real" },
   { path: /^packages\/(server|bbolt|utl)\/src\/(?!main\.ts$)/, zone: "ported" },
 ];

@@ -59,6 +59,22 @@ test("what is in there? keys are a tree, found by what they begin with and hold,
   await page.getByRole("heading", { name: "/config/plan" }).waitFor();
 });
 
+test.each([
+  ["en", "Find keys", "Search within key names"],
+  ["zh-CN", "查找键", "在键名中搜索"],
+])("in %s, a text that no key begins with is offered for a search within names", async (locale, field, offer) => {
+  await put({ "flags/checkout": "on", "flags/search": "off", "a\\b": "1" });
+  const page = await desk.open("", { locale });
+  await page.getByLabel(field).fill("check");
+  await button(page, offer).press("Enter");
+  await page.getByRole("link", { name: "flags/checkout" }).waitFor();
+  expect(await page.locator(".found").count()).toBe(1);
+  // The field has the focus again, and takes the same escapes as for a prefix.
+  await page.keyboard.press("ControlOrMeta+a");
+  await page.keyboard.type("\\x5cb");
+  await page.getByRole("link", { name: "a\\\\b" }).waitFor();
+});
+
 test("a hundred thousand keys are asked for only as far as they are looked at; a megabyte is shown at once", async () => {
   const count = 100_000;
   const keys = Array.from({ length: count }, (_, index) => `/pods/${index % 40}/${index}`);

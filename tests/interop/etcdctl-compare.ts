@@ -298,8 +298,9 @@ function render(stdout: Buffer, step: Omit<Step, "args">): string {
   }
 }
 
-/** Flags of `make-mirror` and `snapshot restore` that Go's lack. */
-const addedFlags = /^(?: +--(?:checkpoint-key|prune|leases) | *--for-go\s| *--.*a directory or URL of backups).*\n/gm;
+/** Flags of `make-mirror`, `put` and `snapshot restore` that Go's lack. */
+const addedFlags =
+  /^(?: +--(?:checkpoint-key|prune|leases) | *--ttl\s| *--for-go\s| *--.*a directory or URL of backups).*\n/gm;
 
 function usageOf(help: string): string {
   return help
@@ -320,7 +321,7 @@ function withoutHeader(bytes: Buffer): string {
 
 /** What our tools have besides: in help and in completions. */
 const ownCommands =
-  /^[ \t]*(?:(?:backup|doctor|quota|replace|space|top)|(?:backup|convert|doctor|dump|quota|replace|restore|salvage|save|space|status|top|verify)\s+\S.* (?:\(runs etcdutl\)|Go etcd starts from|as text|etcdctl for a running one|backup in a directory|keeps the quorum|live keys and history|rate limit related commands|lagging watchers|what to do|against its checksums|lists what is lost))\n/gm;
+  /^[ \t]*(?:(?:backup|doctor|export|import|quota|replace|space|top)|(?:backup|convert|doctor|dump|export|import|quota|replace|restore|salvage|save|space|status|top|verify)\s+\S.* (?:\(runs etcdutl\)|Go etcd starts from|as text|prefix as JSON|or \.env file|etcdctl for a running one|backup in a directory|keeps the quorum|live keys and history|rate limit related commands|lagging watchers|what to do|against its checksums|lists what is lost))\n/gm;
 
 /** `--debug` lets the gRPC library speak, below the settings. */
 function withoutGrpcLog(text: string): string {

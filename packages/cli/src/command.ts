@@ -14,8 +14,8 @@ export interface Io {
   readInput(): Promise<Uint8Array>;
   /** Standard input line by line, without the line feeds. */
   lines(): AsyncIterableIterator<string>;
-  /** A password, without showing it where there is a terminal. */
-  readPassword(prompt: string): Promise<string>;
+  /** A password, without showing it where there is a terminal. The prompt goes to standard output unless told. */
+  readPassword(prompt: string, promptOn?: "out" | "error"): Promise<string>;
   /** Aborted by SIGINT and SIGTERM from the first call on; before it, signals end the program. */
   interruption(): AbortSignal;
   /** Runs a program with this one's input and output; undefined: it has succeeded. */

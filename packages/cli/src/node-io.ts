@@ -30,14 +30,15 @@ export function nodeIo(): Io {
     },
     readInput: () => buffer(process.stdin),
     lines: inputLines,
-    readPassword: async (prompt) => {
-      writeAll(1, prompt);
+    readPassword: async (prompt, promptOn) => {
+      const fd = promptOn === "error" ? 2 : 1;
+      writeAll(fd, prompt);
       try {
         if (process.stdin.isTTY === true) return await readHidden();
         const line = await inputLines().next();
         return line.done === true ? "" : line.value.trim();
       } finally {
-        writeAll(1, "\n");
+        writeAll(fd, "\n");
       }
     },
     interruption,

@@ -91,6 +91,7 @@ const table = {
   noFolders: both("no folders", "不分目录"),
   noKeys: both("No keys yet.", "还没有键。"),
   noKeysBeginSo: both("No key has this prefix.", "没有以此开头的键。"),
+  searchWithinNames: both("Search within key names", "在键名中搜索"),
   searching: both("Searching…", "搜索中…"),
   searchState: both(
     (found: number, shown: string, searched: string, total: string) =>

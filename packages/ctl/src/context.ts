@@ -1,15 +1,15 @@
 /** What the commands of etcdctl are handed, besides the command line. */
 
-import type { Command as AnyCommand, Invocation } from "@etcd-ts/cli";
+import type { Command as AnyCommand, Invocation, Io } from "@etcd-ts/cli";
 import type { EtcdClient, TlsOptions } from "@etcd-ts/client";
 import type { Printer } from "./printer.js";
 
 export interface Context extends Invocation {
   /**
    * Reads the environment and what the global flags name, asks for a missing password, and makes the client. Whatever is
-   * wrong with the command's own arguments should have been said before.
+   * wrong with the command's own arguments should have been said before. `readPassword` replaces the usual way to ask.
    */
-  connect(): Promise<Connected>;
+  connect(readPassword?: Io["readPassword"]): Promise<Connected>;
 }
 
 export interface Connected {

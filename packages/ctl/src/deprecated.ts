@@ -28,7 +28,7 @@ export function toCurrentIo(io: Io): CurrentIo {
     error: (text) => io.error(text),
     readInput: () => io.readInput(),
     lines: () => io.lines(),
-    readPassword: (prompt) => io.readPassword(prompt),
+    readPassword: (prompt, promptOn) => io.readPassword(prompt, promptOn),
     interruption: () => io.interruption(),
     async execute(command, environment) {
       const result = await io.execute(command, environment);

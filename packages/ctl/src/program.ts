@@ -13,8 +13,10 @@ import { delCommand } from "./commands/del.js";
 import { doctorCommand } from "./commands/doctor.js";
 import { electCommand } from "./commands/elect.js";
 import { endpointCommand } from "./commands/endpoint.js";
+import { exportCommand } from "./commands/export.js";
 import { getCommand } from "./commands/get.js";
 import { groups } from "./commands/groups.js";
+import { importCommand } from "./commands/import.js";
 import { leaseCommand } from "./commands/lease.js";
 import { lockCommand } from "./commands/lock.js";
 import { defragCommand, downgradeCommand, moveLeaderCommand } from "./commands/maintenance.js";
@@ -70,6 +72,8 @@ const root: Command = {
     ...[backupCommand, spaceCommand, quotaCommand, topCommand, doctorCommand].map(
       (own): Command => ({ ...own, escapesOutput: true }),
     ),
+    exportCommand,
+    importCommand,
     makeMirrorCommand,
     lockCommand,
     electCommand,
@@ -101,8 +105,8 @@ async function execute(command: (context: Context) => Promise<void>, invocation:
   try {
     await command({
       ...invocation,
-      connect: () => {
-        connection ??= connect(flags, io);
+      connect: (readPassword = io.readPassword) => {
+        connection ??= connect(flags, { ...io, readPassword });
         return connection;
       },
     });

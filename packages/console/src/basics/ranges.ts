@@ -1,12 +1,9 @@
 /** Sets of keys as ranges, as etcd's permissions are given. */
 
+import type { KeyRange } from "@etcd-ts/ctl/internal/transfer";
 import { after, type ByteText, prefixEnd } from "./bytes.js";
 
-/** Half open. An end of `\0` includes the last key; an empty one means the key `start` alone. */
-export interface KeyRange {
-  readonly start: ByteText;
-  readonly end: ByteText;
-}
+export type { KeyRange };
 
 export const allKeys: KeyRange = { start: "\0", end: "\0" };
 

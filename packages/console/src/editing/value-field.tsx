@@ -1,11 +1,12 @@
 /** The field in which a value is edited: CodeMirror, or a text area if that cannot be loaded. */
 
+import { withLineFeeds } from "@etcd-ts/ctl/internal/transfer";
 import type { JSX, RefObject } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useWords } from "../context.js";
 import type { CodeEditor, createEditor, EditorSettings } from "../on-demand/code-editor.js";
 import { compactJson, formatJson, isJson } from "../values/json-text.js";
-import { editedText, withLineFeeds } from "../values/text-edit.js";
+import { editedText } from "../values/text-edit.js";
 import type { Words } from "../words.js";
 import { type Syntax, type SyntaxProblem, syntaxes } from "./syntax.js";
 import type { SyntaxCheck } from "./use-syntax-check.js";

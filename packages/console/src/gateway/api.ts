@@ -3,42 +3,21 @@
  * writes 64-bit numbers as texts and leaves out what is zero.
  */
 
-import { type ByteText, prefixEnd } from "../basics/bytes.js";
+import type { KeyValue, RangeQuery, RangeResult } from "@etcd-ts/ctl/internal/transfer";
+import type { ByteText } from "../basics/bytes.js";
 import { Cell } from "../basics/cell.js";
 import type { KeyRange } from "../basics/ranges.js";
 import type { Gateway, RequestOptions } from "./gateway.js";
 import { StreamSlots } from "./stream-slots.js";
 import { WriteError } from "./write-error.js";
 
-/** Source: etcd server/lease/lessor.go, MaxLeaseTTL. */
-export const ttlSecondsMax = 9_000_000_000;
-
-export interface KeyValue {
-  readonly key: ByteText;
-  /** Empty when only keys were asked for. */
-  readonly value: ByteText;
-  readonly createRevision: number;
-  readonly modRevision: number;
-  readonly version: number;
-  /** "0" = none. */
-  readonly lease: string;
-}
-
-export interface RangeQuery extends KeyRange {
-  readonly limit?: number;
-  readonly keysOnly?: boolean;
-  /** Undefined = now. */
-  readonly revision?: number | undefined;
-}
-
-export interface RangeResult {
-  readonly kvs: readonly KeyValue[];
-  /** There are more in the range than the limit let through. */
-  readonly more: boolean;
-  /** Keys in the whole range. */
-  readonly count: number;
-  readonly revision: number;
-}
+export {
+  type KeyValue,
+  prefixRange,
+  type RangeQuery,
+  type RangeResult,
+  ttlSecondsMax,
+} from "@etcd-ts/ctl/internal/transfer";
 
 /** Where the cluster was when it last responded. */
 export interface Position {
@@ -281,11 +260,6 @@ function isUnchanged({ key, modRevision }: Unchanged): object {
 
 function isUnwritten({ range: { start, end }, revision }: Unwritten): object {
   return { key: btoa(start), range_end: btoa(end), target: "MOD", result: "LESS", mod_revision: revision + 1 };
-}
-
-/** All keys that begin so. */
-export function prefixRange(prefix: ByteText): KeyRange {
-  return { start: prefix === "" ? "\0" : prefix, end: prefixEnd(prefix) };
 }
 
 export function keyRange(key: ByteText): KeyRange {

@@ -1,6 +1,6 @@
 /** The tree on one side, what was chosen in it on the other; on a narrow screen one of both. */
 
-import type { JSX } from "preact";
+import type { JSX, RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { readableIn } from "../access/rights.js";
 import { encodeText, parseKey } from "../basics/bytes.js";
@@ -72,14 +72,25 @@ function TreePane({ place, at }: { readonly place: KeysPlace; readonly at: numbe
   const separator = useCell(preferences.separator);
   const [text, setText] = useState("");
   const [findBy, setFindBy] = useState<FindBy>("prefix");
+  const input = useRef<HTMLInputElement>(null);
+  const searchNames = (): void => {
+    setFindBy("key");
+    // The button that has the focus is about to disappear.
+    input.current?.focus();
+  };
   const isSearch = findBy !== "prefix" && text !== "";
   return (
     <nav class="tree-pane" aria-label={words.keys}>
-      <FindField text={text} onText={setText} findBy={findBy} onFindBy={setFindBy} />
+      <FindField input={input} text={text} onText={setText} findBy={findBy} onFindBy={setFindBy} />
       {isSearch ? (
-        <SearchResults needle={encodeText(text)} target={findBy} at={at} place={place} />
+        <SearchResults
+          needle={findBy === "key" ? parseKey(text) : encodeText(text)}
+          target={findBy}
+          at={at}
+          place={place}
+        />
       ) : (
-        <Tree start={text} at={at} place={place} separator={separator} />
+        <Tree start={text} at={at} place={place} separator={separator} onSearchNames={searchNames} />
       )}
       <label class="separator">
         {words.foldersEndWith}
@@ -107,9 +118,10 @@ interface TreeProps {
   readonly at: number | undefined;
   readonly place: KeysPlace;
   readonly separator: string;
+  readonly onSearchNames: () => void;
 }
 
-function Tree({ start, at, place, separator }: TreeProps): JSX.Element {
+function Tree({ start, at, place, separator, onSearchNames }: TreeProps): JSX.Element {
   const words = useWords();
   const rights = useCell(useConsole().session.rights);
   const ranges = readableIn(rights, prefixRange(parseKey(start)));
@@ -123,20 +135,28 @@ function Tree({ start, at, place, separator }: TreeProps): JSX.Element {
   const isEmpty = tree.roots.every(
     ({ children, next, error }) => children.length === 0 && next === undefined && error === undefined,
   );
-  if (isEmpty) return <p class="tree-empty">{start === "" ? words.noKeys : words.noKeysBeginSo}</p>;
-  return <TreeView tree={tree} place={place} at={at} />;
+  if (!isEmpty) return <TreeView tree={tree} place={place} at={at} />;
+  if (start === "") return <p class="tree-empty">{words.noKeys}</p>;
+  return (
+    <div class="tree-empty">
+      <p role="status">{words.noKeysBeginSo}</p>
+      <button type="button" class="button" onClick={onSearchNames}>
+        {words.searchWithinNames}
+      </button>
+    </div>
+  );
 }
 
 interface FindFieldProps {
+  readonly input: RefObject<HTMLInputElement | null>;
   readonly text: string;
   readonly onText: (text: string) => void;
   readonly findBy: FindBy;
   readonly onFindBy: (findBy: FindBy) => void;
 }
 
-function FindField({ text, onText, findBy, onFindBy }: FindFieldProps): JSX.Element {
+function FindField({ input, text, onText, findBy, onFindBy }: FindFieldProps): JSX.Element {
   const words = useWords();
-  const input = useRef<HTMLInputElement>(null);
   useEffect(() => {
     const onKeyDown = (event: KeyboardEvent): void => {
       if (event.key !== "/" || isWriting(event.composedPath()[0])) return;

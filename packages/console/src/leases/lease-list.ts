@@ -1,7 +1,7 @@
 /** Leases with what hangs on them, and the locks and elections that are held with them. */
 
+import { mapConcurrently } from "@etcd-ts/ctl/internal/transfer";
 import type { ByteText } from "../basics/bytes.js";
-import { mapConcurrently } from "../basics/concurrently.js";
 import type { KeyRange } from "../basics/ranges.js";
 import type { Api, WithHeader } from "../gateway/api.js";
 import { Code, isCode } from "../gateway/gateway.js";

@@ -6,7 +6,7 @@
  */
 
 import type { ByteText } from "../basics/bytes.js";
-import { mapConcurrently } from "../basics/concurrently.js";
+import { mapConcurrently } from "@etcd-ts/ctl/internal/transfer";
 import { formatId } from "../basics/format.js";
 import type { KeyRange } from "../basics/ranges.js";
 import { type Api, type KeyValue, prefixRange } from "../gateway/api.js";

@@ -1,4 +1,20 @@
 /** The readers of imported files, with the JSON parser that they use. */
 
-export { jsonErrorOffset } from "../transfer/json-document.js";
-export { readImport } from "../transfer/read-import.js";
+import {
+  type Destination,
+  type ImportFile,
+  type ImportFormat,
+  type ReadImport,
+  readImport as read,
+} from "@etcd-ts/ctl/internal/transfer";
+
+export { jsonErrorOffset } from "@etcd-ts/ctl/internal/transfer";
+
+export function readImport(
+  file: ImportFile,
+  format: ImportFormat | undefined,
+  destination: Destination,
+): Promise<ReadImport> {
+  // By this path the build knows the module as one that is loaded on demand.
+  return read(file, format, destination, () => import("../on-demand/yaml.js"));
+}

@@ -1,5 +1,6 @@
 /** The keys that an import or a restore would change. Each opens to show its difference. */
 
+import type { EntryLease } from "@etcd-ts/ctl/internal/transfer";
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { type ByteText, decodeText, showKey } from "../basics/bytes.js";
@@ -9,7 +10,6 @@ import type { KeyValue } from "../gateway/api.js";
 import { DiffView } from "../values/diff-view.js";
 import { beginningOf } from "../values/preview.js";
 import { invisibleKindsIn, spelledOut } from "../values/spelled-out.js";
-import type { EntryLease } from "./key-file.js";
 
 export interface ListedChange {
   readonly key: ByteText;

@@ -3,12 +3,10 @@
  * is overwritten that the user has not seen. A key's new name is written in the transaction that deletes the old one.
  */
 
+import { exceedsLimit, inBatches, keysIn } from "@etcd-ts/ctl/internal/transfer";
 import type { ByteText } from "../basics/bytes.js";
 import { type Api, type KeyValue, keyRange, prefixRange, type Unwritten } from "../gateway/api.js";
-import { messageOf } from "../gateway/gateway.js";
 import { isOutcomeUnknown } from "../gateway/write-error.js";
-import { batches } from "./batches.js";
-import { keysIn } from "./keys-in.js";
 
 export type CopyMode = "copy" | "rename";
 
@@ -91,31 +89,24 @@ export async function copyAtomically(
   try {
     return (await writeCopies(api, copies, mode, folder)) ? "written" : "changed";
   } catch (error) {
-    if (copies.length > 1 && exceedsLimit(error)) return "tooLarge";
+    if (copies.length > 1 && !isOutcomeUnknown(error) && exceedsLimit(error)) return "tooLarge";
     throw error;
   }
 }
 
 /** Returns false if it stopped early: `signal` was aborted, or one of the remaining keys has changed since the plan. */
-export async function copyInSteps(
+export function copyInSteps(
   api: Pick<Api, "putAll">,
   { copies }: CopyPlan,
   { mode, signal }: { readonly mode: CopyMode; readonly signal: AbortSignal },
   onProgress: (count: number) => void,
 ): Promise<boolean> {
-  let [count, size] = [0, stepKeys];
-  while (count < copies.length) {
-    const [step = []] = batches(copies.slice(count, count + size));
-    try {
-      if (signal.aborted || !(await writeCopies(api, step, mode, undefined))) return false;
-      count += step.length;
-      onProgress(count);
-    } catch (error) {
-      if (step.length === 1 || !exceedsLimit(error)) throw error;
-      size = Math.floor(step.length / 2);
-    }
-  }
-  return true;
+  const write = async (step: readonly Copy[], doneCount: number): Promise<boolean> => {
+    if (signal.aborted || !(await writeCopies(api, step, mode, undefined))) return false;
+    onProgress(doneCount + step.length);
+    return true;
+  };
+  return inBatches(copies, write, stepKeys);
 }
 
 function writeCopies(
@@ -131,8 +122,4 @@ function writeCopies(
   }));
   if (mode === "copy") return api.putAll(puts, { unchanged: sources, unwritten: folder });
   return api.putAll([...puts, ...sources.map((from) => ({ ...from, value: undefined }))], { unwritten: folder });
-}
-
-function exceedsLimit(error: unknown): boolean {
-  return !isOutcomeUnknown(error) && /too many operations|too large|larger than max/.test(messageOf(error));
 }

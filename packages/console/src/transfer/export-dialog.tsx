@@ -1,3 +1,4 @@
+import { exportKeys } from "@etcd-ts/ctl/internal/transfer";
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { readableIn } from "../access/rights.js";
@@ -9,7 +10,6 @@ import { prefixRange } from "../gateway/api.js";
 import { Dialog } from "../parts/dialog.js";
 import { downloadBlob } from "../parts/download.js";
 import { Failure } from "../parts/notice.js";
-import { exportKeys } from "./export-keys.js";
 
 export interface ExportDialogProps {
   readonly prefix: ByteText;
@@ -29,7 +29,7 @@ export function ExportDialog({ prefix, at, count, onClose }: ExportDialogProps):
     const controller = new AbortController();
     const { signal } = controller;
     const ranges = readableIn(session.rights.value, prefixRange(prefix));
-    exportKeys(api, ranges, at, signal, setDone).then(
+    jsonBlob(exportKeys(api, ranges, at, signal, setDone)).then(
       (blob) => {
         downloadBlob(`${showKey(prefix).replace(/\/$/, "") || "etcd"}.json`, blob);
         onClose();
@@ -52,4 +52,10 @@ export function ExportDialog({ prefix, at, count, onClose }: ExportDialogProps):
       </div>
     </Dialog>
   );
+}
+
+async function jsonBlob(texts: AsyncIterable<string>): Promise<Blob> {
+  const parts: string[] = [];
+  for await (const text of texts) parts.push(text);
+  return new Blob(parts, { type: "application/json" });
 }

@@ -1,5 +1,19 @@
 /** Reads a file, previews what it would change, and writes that. */
 
+import {
+  entriesToWrite,
+  fileBytesMax,
+  ImportError,
+  type ImportFormat,
+  importFormats,
+  isImportError,
+  type MissingLeasePolicy,
+  type Planned,
+  planImport,
+  problemText,
+  type ReadImport,
+  writeImport,
+} from "@etcd-ts/ctl/internal/transfer";
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { asFolder, type ByteText, parseKey, showKey } from "../basics/bytes.js";
@@ -10,12 +24,7 @@ import { useConsole, useWords } from "../context.js";
 import { Dialog } from "../parts/dialog.js";
 import { Failure, Notice } from "../parts/notice.js";
 import { useAction } from "../parts/use-action.js";
-import type { Words } from "../words.js";
-import { ImportError, isImportError } from "./import-error.js";
-import { fileBytesMax, type ImportFormat, importFormats } from "./import-formats.js";
-import { entriesToWrite, type MissingLeasePolicy, type Planned, planImport, writeImport } from "./import-keys.js";
 import { ImportPlan } from "./import-plan.js";
-import type { ReadImport } from "./read-import.js";
 
 interface Choices {
   readonly file: File | undefined;
@@ -57,7 +66,9 @@ export function ImportDialog({ prefix, onClose }: ImportDialogProps): JSX.Elemen
       {preview.kind === "reading" && <p class="quiet-text">{words.loading}</p>}
       {preview.kind === "failed" &&
         (isImportError(preview.error) ? (
-          <Notice kind="bad">{refusalText(preview.error, words)}</Notice>
+          <Notice kind="bad">
+            {words.importRefused(preview.error.line, problemText(preview.error.problem, words))}
+          </Notice>
         ) : (
           <Failure error={preview.error} retry={() => setChoices({ ...choices })} />
         ))}
@@ -174,15 +185,4 @@ function Written({ done, total }: { readonly done: number; readonly total: numbe
   const text = words.writtenCount(done, formatNumber(done, useCell(useConsole().preferences.language)));
   if (done === total) return <Notice kind="good">{text}</Notice>;
   return <Notice kind="past">{`${text} ${words.importIncomplete}`}</Notice>;
-}
-
-function refusalText({ problem, line }: ImportError, words: Words): string {
-  const refused = (cause: string): string => words.importRefused(line, cause);
-  if ("field" in problem) {
-    return refused(words.importFieldProblems[problem.kind](JSON.stringify(problem.field.slice(0, 60))));
-  }
-  if (problem.kind === "syntax") return refused(words.importSyntax(problem.near));
-  if (problem.kind === "yaml") return refused(words.importYamlSyntax(problem.detail.slice(0, 200)));
-  if (problem.kind === "duplicateKey") return refused(words.importDuplicate(problem.key));
-  return refused(words.importProblems[problem.kind]);
 }

@@ -1,14 +1,12 @@
 /** The preview of an import: what would be created and changed, and what happens to keys whose lease is missing. */
 
+import { entriesToWrite, type MissingLeasePolicy, type Planned, type ReadImport } from "@etcd-ts/ctl/internal/transfer";
 import type { JSX } from "preact";
-
 import { useCell } from "../basics/cell.js";
 import { formatNumber } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
 import { Notice } from "../parts/notice.js";
 import { ChangeList } from "./change-list.js";
-import { entriesToWrite, type MissingLeasePolicy, type Planned } from "./import-keys.js";
-import type { ReadImport } from "./read-import.js";
 
 export interface ImportPlanProps {
   readonly file: ReadImport;

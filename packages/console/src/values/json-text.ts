@@ -3,7 +3,9 @@
  * `JSON.parse` does not grant.
  */
 
-const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"|[^\s{}[\],:"]+|[{}[\],:]/g;
+import { jsonTokens } from "@etcd-ts/ctl/internal/transfer";
+
+export { compactJson } from "@etcd-ts/ctl/internal/transfer";
 
 export function isJson(text: string): boolean {
   try {
@@ -16,7 +18,7 @@ export function isJson(text: string): boolean {
 
 /** Of valid JSON: a line for each member, two spaces a level. */
 export function formatJson(text: string): string {
-  const found = text.match(tokens) ?? [];
+  const found = jsonTokens(text);
   let level = 0;
   let result = "";
   const newLine = (): string => `\n${"  ".repeat(level)}`;
@@ -33,9 +35,4 @@ export function formatJson(text: string): string {
     } else if (token === ",") result += newLine();
   }
   return result;
-}
-
-/** Of valid JSON: without a space between tokens. */
-export function compactJson(text: string): string {
-  return (text.match(tokens) ?? []).join("");
 }

@@ -1,6 +1,7 @@
+import { withLineFeeds } from "@etcd-ts/ctl/internal/transfer";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { editableText, editedText, withLineFeeds } from "./text-edit.js";
+import { editableText, editedText } from "./text-edit.js";
 
 test("binary values are not editable, and JSON is edited as it is stored", () => {
   expect(editableText("\0\xff\x01")).toBeUndefined();

@@ -5,6 +5,7 @@
  * Source: html.spec.whatwg.org/multipage/form-elements.html#the-textarea-element (API value).
  */
 
+import { withLineFeeds } from "@etcd-ts/ctl/internal/transfer";
 import { type ByteText, decodeText } from "../basics/bytes.js";
 import { diffLines } from "./text-diff.js";
 import { hasControls } from "./value-kind.js";
@@ -15,11 +16,6 @@ const lineEnding = /\r\n|\r|\n/g;
 export function editableText(value: ByteText): string | undefined {
   const text = decodeText(value);
   return text === undefined || hasControls(text) ? undefined : text;
-}
-
-/** The text as a text area holds it. */
-export function withLineFeeds(text: string): string {
-  return text.replace(/\r\n?/g, "\n");
 }
 
 export function lineEndingsOf(text: string): readonly string[] {

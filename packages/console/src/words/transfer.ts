@@ -1,5 +1,6 @@
 /** The texts of import, export and restoring a folder. */
 
+import { importWords } from "@etcd-ts/ctl/internal/transfer";
 import { both } from "./both.js";
 
 export const transferWords = {
@@ -30,18 +31,11 @@ export const transferWords = {
       env: "按 .env 读取，规则与 node --env-file 相同。每个变量成为前缀下的一个键，$HOME 之类的引用不会展开。",
     },
   ),
-  importCaveats: both(
-    {
-      cutAtHash: "Outside quotes, # begins a comment. Put the value in quotes if the # belongs to it:",
-      escapedLineFeed: "In double quotes, \\n is a line break. Use single quotes if it belongs to a path:",
-      redefined: "The last value counts where a name is given several:",
-    },
-    {
-      cutAtHash: "引号之外的 # 表示注释开始。如果 # 是值的一部分，请给值加上引号：",
-      escapedLineFeed: "双引号中的 \\n 表示换行。如果它是路径的一部分，请改用单引号：",
-      redefined: "同一名称有多个值时，以最后一个为准：",
-    },
-  ),
+  importCaveats: both(importWords.importCaveats, {
+    cutAtHash: "引号之外的 # 表示注释开始。如果 # 是值的一部分，请给值加上引号：",
+    escapedLineFeed: "双引号中的 \\n 表示换行。如果它是路径的一部分，请改用单引号：",
+    redefined: "同一名称有多个值时，以最后一个为准：",
+  }),
   importPrefix: both("Into the prefix", "导入到前缀"),
   importFirst: both("Or import keys from a file.", "也可以从文件导入键。"),
   chooseFile: both("File of keys", "键文件"),
@@ -52,21 +46,8 @@ export const transferWords = {
   ),
   importProblems: both(
     {
-      encoding: "The file is not valid UTF-8 or UTF-16 text. If it is in GBK or Windows-1252, save it as UTF-8.",
-      zeroByte: "The file contains a NUL character. Remove it, or save the file as UTF-8 if it is in UTF-32.",
-      tooLarge: "The file is larger than 256 MB. Split it, or restore a snapshot instead.",
-      notKeyFile: 'Expected {"keys": [{"key": "…", "value": "…"}]}, or the output of etcdctl get --write-out=json.',
-      noKeys: "The file contains no keys.",
-      keysOnly:
-        'No key has a value, as in the output of --keys-only. Run etcdctl without that flag, or add "value": "" if the values are empty.',
-      notEntry: 'Each entry must be an object with "key" and "value".',
-      notMapping:
-        "Expected names with values, as in an object or a mapping. To store a whole file as one value, choose New key and upload it.",
-      badName: "A name must be text that is not empty. If this is a template such as {{ … }}, put it in quotes.",
-      severalDocuments: "A second YAML document begins here. Import each from a file of its own.",
-      yamlTooLarge: "The YAML file is larger than 10 MB. Split it, or convert it to JSON.",
-      expandsTooFar: "The file is nested too deeply, or its aliases repeat too much of it.",
-      notAssignment: "Expected NAME=value, or a comment that begins with #.",
+      ...importWords.importProblems,
+      notMapping: `${importWords.importProblems.notMapping} To store a whole file as one value, choose New key and upload it.`,
     },
     {
       encoding: "文件不是有效的 UTF-8 或 UTF-16 文本。如果是 GBK 或 Windows-1252 编码，请另存为 UTF-8。",
@@ -84,52 +65,25 @@ export const transferWords = {
       notAssignment: "应为 NAME=value，或以 # 开头的注释。",
     },
   ),
-  importFieldProblems: both(
-    {
-      missingField: (field: string) => `The entry has no ${field}.`,
-      unknownField: (field: string) => `The field ${field} is unknown.`,
-      repeatedField: (field: string) => `The field ${field} is given twice.`,
-      nullValue: (field: string) => `The field ${field} is null. Write "" for an empty value, or remove the entry.`,
-      notString: (field: string) => `The field ${field} must be a string.`,
-      notBase64: (field: string) => `The field ${field} is not valid base64.`,
-      loneSurrogate: (field: string) => `The field ${field} contains half a surrogate pair, which UTF-8 cannot store.`,
-      badLease: (field: string) => `The field ${field} is not a lease ID.`,
-      badTtl: (field: string) => `The field ${field} must be a whole number of seconds, from 1 to 9,000,000,000.`,
-      unknownTag: (tag: string) => `The tag ${tag} is unknown. Remove it, or put the value in quotes.`,
-      unknownAlias: (alias: string) => `No earlier anchor is named ${alias}. If this is text, put it in quotes.`,
-      unclosedQuote: (field: string) => `The value of ${field} has no closing quote.`,
-      afterQuote: (field: string) =>
-        `The value of ${field} goes on after its closing quote, or lacks one. A backslash does not escape a quote: put the value in another kind of quotes.`,
-    },
-    {
-      missingField: (field) => `条目缺少 ${field}。`,
-      unknownField: (field) => `未知字段 ${field}。`,
-      repeatedField: (field) => `字段 ${field} 出现了两次。`,
-      nullValue: (field) => `字段 ${field} 为 null。空值请写 ""，或删除该条目。`,
-      notString: (field) => `字段 ${field} 必须是字符串。`,
-      notBase64: (field) => `字段 ${field} 不是有效的 base64。`,
-      loneSurrogate: (field) => `字段 ${field} 含有不成对的代理项，无法保存为 UTF-8。`,
-      badLease: (field) => `字段 ${field} 不是租约 ID。`,
-      badTtl: (field) => `字段 ${field} 必须是 1 到 9,000,000,000 之间的整数秒。`,
-      unknownTag: (tag) => `未知标签 ${tag}。请删除它，或给值加上引号。`,
-      unknownAlias: (alias) => `前面没有名为 ${alias} 的锚点。如果这是文本，请加上引号。`,
-      unclosedQuote: (field) => `${field} 的值缺少结束引号。`,
-      afterQuote: (field) =>
-        `${field} 的值在结束引号之后还有内容，或缺少结束引号。反斜杠不能转义引号，请改用另一种引号。`,
-    },
-  ),
-  importSyntax: both(
-    (near: string): string => (near === "" ? "The JSON is incomplete." : `Invalid JSON at: ${near}`),
-    (near) => (near === "" ? "JSON 不完整。" : `JSON 无效，位置：${near}`),
-  ),
-  importYamlSyntax: both(
-    (detail: string) => `Invalid YAML: ${detail}.`,
-    (detail) => `YAML 无效：${detail}。`,
-  ),
-  importDuplicate: both(
-    (key: string) => `The key ${key} appears earlier with another value or lease.`,
-    (key) => `键 ${key} 已在前面出现，且值或租约不同。`,
-  ),
+  importFieldProblems: both(importWords.importFieldProblems, {
+    missingField: (field) => `条目缺少 ${field}。`,
+    unknownField: (field) => `未知字段 ${field}。`,
+    repeatedField: (field) => `字段 ${field} 出现了两次。`,
+    nullValue: (field) => `字段 ${field} 为 null。空值请写 ""，或删除该条目。`,
+    notString: (field) => `字段 ${field} 必须是字符串。`,
+    notBase64: (field) => `字段 ${field} 不是有效的 base64。`,
+    loneSurrogate: (field) => `字段 ${field} 含有不成对的代理项，无法保存为 UTF-8。`,
+    badLease: (field) => `字段 ${field} 不是租约 ID。`,
+    badTtl: (field) => `字段 ${field} 必须是 1 到 9,000,000,000 之间的整数秒。`,
+    unknownTag: (tag) => `未知标签 ${tag}。请删除它，或给值加上引号。`,
+    unknownAlias: (alias) => `前面没有名为 ${alias} 的锚点。如果这是文本，请加上引号。`,
+    unclosedQuote: (field) => `${field} 的值缺少结束引号。`,
+    afterQuote: (field) =>
+      `${field} 的值在结束引号之后还有内容，或缺少结束引号。反斜杠不能转义引号，请改用另一种引号。`,
+  }),
+  importSyntax: both(importWords.importSyntax, (near) => (near === "" ? "JSON 不完整。" : `JSON 无效，位置：${near}`)),
+  importYamlSyntax: both(importWords.importYamlSyntax, (detail) => `YAML 无效：${detail}。`),
+  importDuplicate: both(importWords.importDuplicate, (key) => `键 ${key} 已在前面出现，且值或租约不同。`),
   importPlan: both(
     (created: string, changed: string, same: string) =>
       `${created} to create, ${changed} to change, ${same} unchanged.`,

@@ -21,7 +21,7 @@ import { splitWords } from "../words.js";
 import { delCommand, printDel, readDel } from "./del.js";
 import { getCommand, printGet, readGet } from "./get.js";
 import { groups } from "./groups.js";
-import { printPut, putCommand, readPut } from "./put.js";
+import { printPut, putOperation, readPut } from "./put.js";
 
 export const txnCommand: Command = {
   name: "txn",
@@ -125,7 +125,7 @@ function integer(line: string, text: string, base: 10 | 16): bigint {
 }
 
 const commands: ReadonlyMap<string, Command> = new Map(
-  [getCommand, putCommand, delCommand].map((command) => [command.name, command]),
+  [getCommand, putOperation, delCommand].map((command) => [command.name, command]),
 );
 
 function readOp(line: string, io: Io): Op {

@@ -3,4 +3,4 @@ export const importFormats = ["keys", "json", "yaml", "env"] as const;
 export type ImportFormat = (typeof importFormats)[number];
 
 /** The file and its syntax tree are held in memory. */
-export const fileBytesMax = 256 * 1024 * 1024;
+export const fileBytesMax: number = 256 * 1024 * 1024;

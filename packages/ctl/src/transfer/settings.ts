@@ -1,6 +1,6 @@
 /** A plain configuration file as names and values, before they are given a prefix. */
 
-import { type ByteText, showKey } from "../basics/bytes.js";
+import { type ByteText, showKey } from "./bytes.js";
 import { ImportError } from "./import-error.js";
 import type { Entry } from "./key-file.js";
 

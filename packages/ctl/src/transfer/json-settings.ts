@@ -1,8 +1,8 @@
 /** Plain JSON: nested objects become folders. Numbers keep their digits, and arrays are stored as JSON text. */
 
-import { type ByteText, encodeText } from "../basics/bytes.js";
-import { compactJson } from "../values/json-text.js";
+import { type ByteText, encodeText } from "./bytes.js";
 import type { JsonDocument, Node } from "./json-document.js";
+import { compactJson } from "./json-tokens.js";
 import type { Setting } from "./settings.js";
 
 /** Throws `ImportError`. */

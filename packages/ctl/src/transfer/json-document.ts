@@ -1,7 +1,7 @@
 /** A JSON file as a syntax tree, which keeps the source text of numbers and the line of every node. */
 
 import { type Node, type ParseError, parseTree, visit } from "jsonc-parser";
-import { type ByteText, encodeText } from "../basics/bytes.js";
+import { type ByteText, encodeText } from "./bytes.js";
 import { lineAt } from "./file-text.js";
 import { ImportError, type ImportProblem } from "./import-error.js";
 

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { encodeText, fromBytes } from "../basics/bytes.js";
+import { encodeText, fromBytes } from "./bytes.js";
 import { decodeFile } from "./file-text.js";
 import { JsonDocument } from "./json-document.js";
 import { fileEnd, fileHead, writeEntry } from "./key-file.js";

@@ -1,4 +1,4 @@
-/** Why a file cannot be imported. The dialog turns the problem into a sentence in the user's language. */
+/** Why a file cannot be imported. `import-words.ts` turns the problem into a sentence. */
 
 export type ImportProblem =
   | { readonly kind: "encoding" | "zeroByte" | "tooLarge" | "notKeyFile" | "noKeys" | "keysOnly" | "notEntry" }
@@ -40,7 +40,7 @@ export class ImportError extends Error {
   }
 }
 
-/** The readers are a module of their own, with their own copy of the class. */
+/** In the console, the readers are a module of their own, with their own copy of the class. */
 export function isImportError(error: unknown): error is ImportError {
   return error instanceof Error && error.name === "ImportError";
 }

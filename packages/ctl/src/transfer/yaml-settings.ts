@@ -6,13 +6,15 @@
  */
 
 import type { Alias, Document, Node, Scalar, YAMLMap } from "yaml";
-import { type ByteText, encodeText, fromBytes } from "../basics/bytes.js";
-import { withLineFeeds } from "../values/text-edit.js";
-import { lineAt } from "./file-text.js";
+import { type ByteText, encodeText, fromBytes } from "./bytes.js";
+import { lineAt, withLineFeeds } from "./file-text.js";
 import { ImportError, type ImportProblem } from "./import-error.js";
 import type { Setting } from "./settings.js";
 
-type Parser = typeof import("../on-demand/yaml.js");
+/** The parser is large, so it is loaded only for a YAML file. */
+export type LoadYaml = () => Promise<Parser>;
+
+type Parser = Pick<typeof import("yaml"), "isAlias" | "isMap" | "isScalar" | "isSeq" | "parseAllDocuments" | "visit">;
 type Value = Exclude<Node, Alias>;
 
 /** The parser is much slower than JSON's, and blocks the page. */
@@ -25,9 +27,9 @@ const depthMax = 100;
 const standardTags = /^tag:yaml\.org,2002:(str|int|float|bool|null|map|seq|binary|timestamp|merge)$/;
 
 /** Throws `ImportError`. */
-export async function yamlSettings(source: string): Promise<readonly Setting[]> {
+export async function yamlSettings(source: string, loadYaml: LoadYaml): Promise<readonly Setting[]> {
   if (source.length > textLengthMax) throw new ImportError({ kind: "yamlTooLarge" });
-  const parser = await import("../on-demand/yaml.js");
+  const parser = await loadYaml();
   const text = withLineFeeds(source);
   // The parser's own check for repeated keys takes quadratic time.
   const all = parser.parseAllDocuments(text, { prettyErrors: false, uniqueKeys: false });

@@ -1,7 +1,7 @@
 import { parseEnv } from "node:util";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { decodeText } from "../basics/bytes.js";
+import { decodeText } from "./bytes.js";
 import { envSettings } from "./env-settings.js";
 import { caveatsOf } from "./settings.js";
 

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { encodeText } from "../basics/bytes.js";
+import { encodeText } from "./bytes.js";
 import { readImport } from "./read-import.js";
 
 const read = (name: string, file: string | Buffer, format?) =>
-  readImport({ name, bytes: Buffer.from(file) }, format, { prefix: "p/", separator: "/" });
+  readImport({ name, bytes: Buffer.from(file) }, format, { prefix: "p/", separator: "/" }, () => import("yaml"));
 const values = async (name: string, file: string | Buffer, format?) =>
   Object.fromEntries((await read(name, file, format)).entries.map(({ key, value }) => [key.slice(2), value]));
 
@@ -91,4 +91,11 @@ test.each([
   const error = await read(name, file).catch((caught) => caught);
   expect(error.name).toBe("ImportError");
   expect(error.message).toMatch(message);
+});
+
+test("an export is not taken for one YAML setting because of its file's name", async () => {
+  const file = '{"keys":[\n{"key":"p/a","value":"1"}\n]}\n';
+  expect(await values("app.yaml", file)).toEqual({ a: "1" });
+  await expect(read("app.yaml", "keys:\n  - key: p/a\n    value: 1\n")).rejects.toThrow("notKeyFile");
+  expect(await values("app.yaml", "keys: [a, b]\n")).toEqual({ keys: '["a","b"]' });
 });

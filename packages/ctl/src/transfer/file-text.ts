@@ -13,6 +13,11 @@ export function decodeFile(bytes: Uint8Array): string {
   return text;
 }
 
+/** Replaces CRLF and CR by LF. */
+export function withLineFeeds(text: string): string {
+  return text.replace(/\r\n?/g, "\n");
+}
+
 /** Counted from 1. */
 export function lineAt(text: string, offset: number): number {
   return text.slice(0, offset).split(/\r\n|\r|\n/).length;
@@ -25,7 +30,11 @@ function encodingOf([first, second]: Uint8Array): string {
   return "utf-8";
 }
 
-function decodeOrUndefined(bytes: Uint8Array, encoding: string, options: TextDecodeOptions): string | undefined {
+function decodeOrUndefined(
+  bytes: Uint8Array,
+  encoding: string,
+  options: { readonly stream: boolean },
+): string | undefined {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes, options);
   } catch {

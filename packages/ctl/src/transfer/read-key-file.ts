@@ -3,11 +3,11 @@
  * either read exactly or refused with its cause and line; nothing is guessed.
  */
 
-import { type ByteText, encodeText, showKey } from "../basics/bytes.js";
-import { ttlSecondsMax } from "../gateway/api.js";
-import { compactJson } from "../values/json-text.js";
+import { type ByteText, encodeText, showKey } from "./bytes.js";
+import { ttlSecondsMax } from "./cluster.js";
 import { ImportError } from "./import-error.js";
 import type { JsonDocument, Node } from "./json-document.js";
+import { compactJson } from "./json-tokens.js";
 import type { Entry, EntryLease } from "./key-file.js";
 
 export interface KeyFile {

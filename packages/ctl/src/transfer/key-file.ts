@@ -3,8 +3,8 @@
  * written in base64. `read-key-file.ts` reads it.
  */
 
-import { type ByteText, decodeText } from "../basics/bytes.js";
-import { formatId } from "../basics/format.js";
+import { formatId } from "@etcd-ts/api/internal";
+import { type ByteText, decodeText } from "./bytes.js";
 
 export interface Entry {
   readonly key: ByteText;
@@ -22,12 +22,19 @@ export interface EntryLease {
 export const fileHead = '{"keys":[\n';
 export const fileEnd = "\n]}\n";
 
+/**
+ * `JSON.stringify` leaves these characters as they are, but they steer a terminal or are lost in an editor. They are listed,
+ * because Unicode's categories change with the runtime's version, and an export must not.
+ */
+const controls = /[\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]/g;
+
 export function writeEntry({ key, value, lease }: Entry): string {
   const keyText = decodeText(key);
   const valueText = decodeText(value);
-  return JSON.stringify({
+  const json = JSON.stringify({
     ...(keyText === undefined ? { keyBase64: btoa(key) } : { key: keyText }),
     ...(valueText === undefined ? { valueBase64: btoa(value) } : { value: valueText }),
     ...(lease === undefined ? {} : { lease: formatId(lease.id), ttl: lease.ttlSeconds }),
   });
+  return json.replace(controls, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }

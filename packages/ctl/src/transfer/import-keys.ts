@@ -1,8 +1,8 @@
 /** Compares the entries of a file with the cluster, and writes those that differ unless they change in the meantime. */
 
-import { mapConcurrently } from "../basics/concurrently.js";
-import type { Api, KeyValue } from "../gateway/api.js";
-import { batches } from "./batches.js";
+import { inBatches } from "./batches.js";
+import type { Cluster, GuardedWrite, KeyValue } from "./cluster.js";
+import { mapConcurrently } from "./concurrently.js";
 import type { Entry } from "./key-file.js";
 
 export interface Planned extends Entry {
@@ -15,23 +15,20 @@ export interface Planned extends Entry {
 /** What to do with a key whose lease is missing. `grant` needs the lease's TTL. */
 export type MissingLeasePolicy = "grant" | "skip" | "detach";
 
-/** Below the 128 operations that a member allows in a transaction. */
-const stepKeys = 100;
-
 /** The entries that would change something. An entry without a lease leaves an existing key's lease as it is. */
 export async function planImport(
-  api: Api,
+  cluster: Cluster,
   entries: readonly Entry[],
   signal: AbortSignal,
+  onProgress?: (count: number) => void,
 ): Promise<readonly Planned[]> {
   const missing = new Set<string>();
   await mapConcurrently([...new Set(entries.flatMap(({ lease }) => lease?.id ?? []))], async (id) => {
-    if ((await api.grantedTtl(id, signal)) === undefined) missing.add(id);
+    if ((await cluster.grantedTtl(id, signal)) === undefined) missing.add(id);
   });
   const planned: Planned[] = [];
-  for (let at = 0; at < entries.length; at += stepKeys) {
-    const step = entries.slice(at, at + stepKeys);
-    const currents = await api.getAll(
+  await inBatches(entries, async (step, doneCount) => {
+    const currents = await cluster.getAll(
       step.map(({ key }) => key),
       signal,
     );
@@ -41,7 +38,9 @@ export async function planImport(
       const keepsLease = entry.lease === undefined || isLeaseMissing || entry.lease.id === current?.lease;
       if (current?.value !== entry.value || !keepsLease) planned.push({ ...entry, current, isLeaseMissing });
     }
-  }
+    onProgress?.(doneCount + step.length);
+    return true;
+  });
   return planned;
 }
 
@@ -53,37 +52,43 @@ export function entriesToWrite(planned: readonly Planned[], policy: MissingLease
   );
 }
 
+export interface WriteOptions {
+  readonly policy: MissingLeasePolicy;
+  readonly signal: AbortSignal;
+  /** These keys are deleted last, so that an import that stops early leaves no setting missing. */
+  readonly deletions?: readonly Pick<KeyValue, "key" | "modRevision">[];
+}
+
 /**
  * Returns false if it stopped early: `signal` was aborted, or another client changed one of the remaining keys.
- * `onProgress` gets the number of keys written so far.
+ * `onProgress` gets the number of keys written or deleted so far.
  */
-export async function writeImport(
-  api: Api,
+export function writeImport(
+  cluster: Cluster,
   planned: readonly Planned[],
-  { policy, signal }: { readonly policy: MissingLeasePolicy; readonly signal: AbortSignal },
+  { policy, signal, deletions = [] }: WriteOptions,
   onProgress: (count: number) => void,
 ): Promise<boolean> {
-  const entries = entriesToWrite(planned, policy);
   // Keys that shared a lease share the new one.
   const granted = new Map<string, string>();
   const leaseOf = async ({ lease, isLeaseMissing, current }: Planned): Promise<string> => {
     if (lease === undefined) return current?.lease ?? "0";
     if (!isLeaseMissing) return lease.id;
     if (policy === "detach" || lease.ttlSeconds === undefined) return "0";
-    const id = granted.get(lease.id) ?? (await api.grantLease(lease.ttlSeconds));
+    const id = granted.get(lease.id) ?? (await cluster.grantLease(lease.ttlSeconds));
     granted.set(lease.id, id);
     return id;
   };
-  let count = 0;
-  for (const batch of batches(entries)) {
-    const step = [];
-    for (const entry of batch) {
+  const removals = deletions.map(({ key, modRevision }) => ({ key, modRevision, value: undefined, lease: "0" }));
+  return inBatches([...entriesToWrite(planned, policy), ...removals], async (batch, doneCount) => {
+    const writes: GuardedWrite[] = [];
+    for (const each of batch) {
       if (signal.aborted) return false;
-      step.push({ ...entry, lease: await leaseOf(entry), modRevision: entry.current?.modRevision ?? 0 });
+      if (each.value === undefined) writes.push(each);
+      else writes.push({ ...each, lease: await leaseOf(each), modRevision: each.current?.modRevision ?? 0 });
     }
-    if (!(await api.putAll(step))) return false;
-    count += step.length;
-    onProgress(count);
-  }
-  return true;
+    if (!(await cluster.putAll(writes))) return false;
+    onProgress(doneCount + writes.length);
+    return true;
+  });
 }

@@ -7,8 +7,8 @@ import type { ImportFormat } from "./import-formats.js";
 import { JsonDocument } from "./json-document.js";
 import { jsonSettings } from "./json-settings.js";
 import { type KeyFile, readKeyFile } from "./read-key-file.js";
-import { type Caveat, caveatsOf, type Destination, entriesOf } from "./settings.js";
-import { yamlSettings } from "./yaml-settings.js";
+import { type Caveat, caveatsOf, type Destination, entriesOf, type Setting } from "./settings.js";
+import { type LoadYaml, yamlSettings } from "./yaml-settings.js";
 
 export interface ImportFile {
   readonly name: string;
@@ -25,6 +25,7 @@ export async function readImport(
   { name, bytes }: ImportFile,
   chosen: ImportFormat | undefined,
   destination: Destination,
+  loadYaml: LoadYaml,
 ): Promise<ReadImport> {
   const text = decodeFile(bytes);
   const format = chosen ?? guessFormat(name, text);
@@ -34,7 +35,12 @@ export async function readImport(
       return { format: "keys", ...readKeyFile(document) };
     }
     const settings =
-      document !== undefined ? jsonSettings(document) : format === "env" ? envSettings(text) : await yamlSettings(text);
+      document !== undefined
+        ? jsonSettings(document)
+        : format === "env"
+          ? envSettings(text)
+          : await yamlSettings(text, loadYaml);
+    if (chosen === undefined && isExportInYaml(settings)) throw new ImportError({ kind: "notKeyFile" });
     const jsonValueCount = settings.filter(({ isJson }) => isJson).length;
     const entries = entriesOf(settings, destination);
     return { format, entries, jsonValueCount, isPartial: false, caveats: caveatsOf(settings) };
@@ -45,6 +51,8 @@ export async function readImport(
 }
 
 function guessFormat(name: string, text: string): ImportFormat {
+  // JSON is valid YAML, so an export that was saved under such a name would become one value.
+  if (/^\s*\{\s*"(keys"\s*:\s*\[|header"\s*:\s*\{\s*"cluster_id")/.test(text)) return "json";
   if (/\.ya?ml$/i.test(name)) return "yaml";
   if (/\.json$/i.test(name) || /^\s*\{/.test(text)) return "json";
   const firstLine = /^[ \t]*[^\s#].*/m.exec(text)?.[0] ?? "";
@@ -63,4 +71,9 @@ function isKeyFile(document: JsonDocument): boolean {
   const header = fields.get("header");
   const isEtcdctl = header?.type === "object" && document.fields(header).has("revision");
   return isEtcdctl || holdsObjects("keys") || holdsObjects("kvs");
+}
+
+/** An export that a tool has converted to YAML must not be taken for one setting with the name `keys`. */
+function isExportInYaml([first, second]: readonly Setting[]): boolean {
+  return second === undefined && first?.path.join() === "keys" && /^\[(\]|\{"key(Base64)?":)/.test(first.value);
 }

@@ -4,9 +4,8 @@
  * them, with the line's number.
  */
 
-import { encodeText } from "../basics/bytes.js";
-import { withLineFeeds } from "../values/text-edit.js";
-import { lineAt } from "./file-text.js";
+import { encodeText } from "./bytes.js";
+import { lineAt, withLineFeeds } from "./file-text.js";
 import { ImportError } from "./import-error.js";
 import type { Caveat, Setting } from "./settings.js";
 
