@@ -67,12 +67,12 @@ test.each([
   const page = await desk.open("", { locale });
   await page.getByLabel(field).fill("check");
   await button(page, offer).press("Enter");
-  await page.getByRole("link", { name: "flags/checkout" }).waitFor();
-  expect(await page.locator(".found").count()).toBe(1);
+  const found = () => page.locator(".found").allTextContents();
+  await expect.poll(found).toEqual(["flags/checkout"]);
   // The field has the focus again, and takes the same escapes as for a prefix.
   await page.keyboard.press("ControlOrMeta+a");
   await page.keyboard.type("\\x5cb");
-  await page.getByRole("link", { name: "a\\\\b" }).waitFor();
+  await expect.poll(found).toEqual(["a\\\\b"]);
 });
 
 test("a hundred thousand keys are asked for only as far as they are looked at; a megabyte is shown at once", async () => {

@@ -192,6 +192,11 @@ test("values near the request limit are written one by one, and one above it is 
   expect(error).toMatch(/Stopped after 2 of 3.*for c was refused.*100000 bytes.*--max-request-bytes/s);
 });
 
+test("large values are exported in small pages", async () => {
+  for (let i = 0; i < 70; i++) await client.kv.put(`/p/${i}`, "v".repeat(99_000));
+  expect(JSON.parse((await ctl("export /p/ --max-recv-bytes=5000000")).out).keys).toHaveLength(70);
+});
+
 test("a closed pipe ends it before anything is written", async () => {
   const child = spawn(process.execPath, [
     join(repository, "bin/etcdctl"),

@@ -11,6 +11,10 @@ import type { Cluster, GuardedWrite, KeyValue, RangeQuery, RangeResult } from ".
 const rateLimitPauseMs = 250;
 const rateLimitAttemptsMax = 240;
 
+/** A page must arrive within the timeout, so it gets as many keys as would have made the previous one this large. */
+const pageBytes = 4 * 1024 * 1024;
+const firstPageKeys = 8;
+
 export class GrpcCluster implements Cluster {
   readonly isLeaderless = false;
   /** The transaction that was sent last, unless it has succeeded. */
@@ -19,15 +23,20 @@ export class GrpcCluster implements Cluster {
   interruption: AbortSignal | undefined;
   readonly #client: EtcdClient;
   readonly #timed: CallOptions;
+  #pageKeys = firstPageKeys;
 
   constructor({ client, timed }: Connected) {
     this.#client = client;
     this.#timed = timed;
   }
 
-  async range({ start, end, limit = 0, keysOnly = false, revision = 0 }: RangeQuery): Promise<RangeResult> {
+  /** It may return fewer keys than the limit, and then sets `more`. */
+  async range({ start, end, limit: wanted, keysOnly = false, revision = 0 }: RangeQuery): Promise<RangeResult> {
+    const limit = Math.min(wanted ?? this.#pageKeys, this.#pageKeys);
     const options = { ...this.#timed, rangeEnd: toBytes(end), limit, keysOnly, revision };
     const { kvs, more, count, header } = await this.#paced(() => this.#client.kv.get(toBytes(start), options));
+    const bytes = kvs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+    if (bytes > 0) this.#pageKeys = Math.ceil((kvs.length * pageBytes) / bytes);
     return { kvs: kvs.map(readKeyValue), more, count, revision: header.revision };
   }
 

@@ -55,7 +55,7 @@ export async function readInput(io: Io, options: ImportOptions): Promise<Input> 
 const partial = "etcdctl get stopped at its --limit, so the file holds only a part of the range.";
 
 export function refusal(place: string, cause: string): ExitError {
-  return new ExitError(ExitCode.invalidInput, `${place}: ${cause}\nNothing was changed.`);
+  return new ExitError(ExitCode.invalidInput, `${place}: ${cause} Nothing was changed.`);
 }
 
 /** It stops one byte beyond the limit, because a pipe or a device has no size to ask for. */
