@@ -126,6 +126,23 @@ test.each(["continuous", "scheduled"])("a %s backup is not healthy before its fi
 });
 
 test.each([
+  ["1.0.0", "continuous", "1", "warning"],
+  ["1.0.0", "scheduled", "2", "warning"],
+  ["1.0.0", "continuous", "2", "ok"],
+  ["1.1.0", "continuous", "1", "ok"],
+])("a member of %s with a %s backup, while member %s leads: %s", (version, kind, leader, severity) => {
+  const members = [member("m1", "3.7.5", { version }), member("m2", "3.7.5", { version: "1.2.0" })];
+  Object.assign(members[0].probe.view, { leader, backup: { kind } });
+  Object.assign(members[1].probe.view, { leader, id: "2", backup: { kind: "continuous" } });
+  const metrics = `etcd_ts_backup_last_success_timestamp_seconds ${now}\n`;
+  const context = { state: { members, alarms: [] }, words: diagnosisWords, revision: 5 };
+  const measured = members.map((each) => ({ member: each, metrics, arguments: [] }));
+  expect(checkMetrics(measured, context, now * 1000).filter(({ check }) => check === "backup")).toMatchObject([
+    { severity },
+  ]);
+});
+
+test.each([
   [0, 0, "unknown", "no leader"],
   [now - 30, 1, "unknown", "no leader"],
   [now - 2 * day, 0, "unknown", "no leader"],

@@ -42,7 +42,7 @@ export function checkMetrics(all: readonly Measured[], context: RemedyContext, n
     disk: checkDisk(all),
     quota: [...checkQuota(all, context), ...all.flatMap(checkMemory)],
     compaction: checkCompaction(all, context, nowMs),
-    backup: checkBackup(all, nowMs),
+    backup: checkBackup(all, context.state.members, nowMs),
   };
   const unmeasured = context.state.members
     .filter((member) => member.probe.kind === "responded" && !all.some((each) => each.member === member))
@@ -153,7 +153,11 @@ function checkCompaction(all: readonly Measured[], context: RemedyContext, nowMs
   return [result("compaction", "warning", `${history} and ${since}. It grows until the quota is reached.`, step)];
 }
 
-function checkBackup(all: readonly Measured[], nowMs: number): readonly CheckResult[] {
+function checkBackup(
+  all: readonly Measured[],
+  members: readonly ReportedMember[],
+  nowMs: number,
+): readonly CheckResult[] {
   const highest = (name: string): number => Math.max(0, ...all.map(({ metrics }) => gauge(metrics, name) ?? 0));
   const step = { text: 'The members log the cause as "failed to take a backup".', commands: [] };
   const lag = highest("etcd_ts_backup_lag_seconds");
@@ -166,25 +170,38 @@ function checkBackup(all: readonly Measured[], nowMs: number): readonly CheckRes
     return [result("backup", "warning", "Every backup since the members started has failed.", step)];
   }
   // A follower knows only the backups that it took as the leader.
-  if (!all.some(takesBackups) && all.some(({ member }) => member.probe.view?.backup !== undefined)) {
+  const hasWriter = all.some(({ member }) => takesBackups(member));
+  if (!hasWriter && all.some(({ member }) => member.probe.view?.backup !== undefined)) {
     return [result("backup", "unknown", "The leader takes the continuous backup, and no leader has reported on it.")];
   }
   if (lastMs > 0) {
     const message = `The last backup is ${wholeSeconds(nowMs - lastMs)} old.`;
-    return [
-      nowMs - lastMs > backupAgeMsMax ? result("backup", "warning", message, step) : result("backup", "ok", message),
-    ];
+    if (nowMs - lastMs > backupAgeMsMax) return [result("backup", "warning", message, step)];
+    const unchecked = members.filter(ignoresCurrentHistory).map(warnOfUncheckedHistory);
+    return unchecked.length > 0 ? unchecked : [result("backup", "ok", message)];
   }
   // The lag starts at 0, and a store that hangs causes no failure until its time limit.
-  if (all.some(takesBackups)) {
+  if (hasWriter) {
     const wait = { text: "The first one may still be running. Run this command again in a minute.", commands: [] };
     return [result("backup", "warning", "No backup has succeeded since the members started.", wait)];
   }
   return [result("backup", "unknown", "No member reports a backup. Those that other programs take are not seen here.")];
 }
 
-function takesBackups({ member }: Measured): boolean {
-  const { view } = member.probe;
+/** Release 1.0.0 reports a success whichever history it writes, and the members that do not lead never read the store. */
+function ignoresCurrentHistory(member: ReportedMember): boolean {
+  return takesBackups(member) && member.probe.view?.build?.version.startsWith("1.0.") === true;
+}
+
+function warnOfUncheckedHistory(member: ReportedMember): CheckResult {
+  const message = `${nameOf(member)} takes the backups with version 1.0, which does not check that a restore would take them.`;
+  const text =
+    "Upgrade it. Until then, set BACKUP_URL to its --backup-url or --backup-dir, and list the histories. If the one with the " +
+    "cluster's latest revision is not current, or another is undecided, choose it with etcdctl backup set-current.";
+  return result("backup", "warning", message, { text, commands: [`etcdctl backup list "\${BACKUP_URL:?}"`] });
+}
+
+function takesBackups({ probe: { view } }: ReportedMember): boolean {
   return view?.backup !== undefined && (view.backup.kind === "scheduled" || view.leader === view.id);
 }
 
