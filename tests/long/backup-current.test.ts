@@ -53,8 +53,9 @@ function doctorSays({ endpoint }, severity, text = "") {
 
 /** Stands in for a production that runs elsewhere, and writes the store's only history. */
 async function showLife() {
-  const [{ id }] = await read((backups) => backups.histories());
-  writeFileSync(join(store, `.${id}-alive`), JSON.stringify({ token: "1", writer: "m1", revision: 1, timeMs: 0 }));
+  const [{ id, newest }] = await read((backups) => backups.histories());
+  const sign = { token: "1", writer: "m1", revision: newest.last, timeMs: 0 };
+  writeFileSync(join(store, `.${id}-alive`), JSON.stringify(sign));
 }
 
 test.each(["backup-url", "backup-dir"])(

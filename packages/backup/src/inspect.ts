@@ -121,11 +121,13 @@ async function inspect(
 /** Where there is no sign of life, the last file names the member that it was taken from. */
 async function writerIn(
   backups: Repository,
-  { id, files }: History,
+  { id, files, newest }: History,
   signal: CancelSignal | undefined,
 ): Promise<Pick<HistoryReport, "writer" | "aliveAt">> {
   const sign = await readSignOfLife(backups.store, id, signal);
-  if (sign !== undefined) return { writer: sign.writer, aliveAt: new Date(sign.timeMs) };
+  // A copy of the store may have kept an old sign of life.
+  if (sign !== undefined)
+    return { writer: sign.writer, aliveAt: sign.revision < newest.last ? newest.takenAt : new Date(sign.timeMs) };
   const last = files.findLast(({ kind }) => kind !== "full");
   const header = last && (await backups.headerOf(last, signal));
   return header === undefined ? {} : { writer: `member ${header.memberId.toString(16)} or a client of it` };

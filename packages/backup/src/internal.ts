@@ -6,6 +6,7 @@ export { OtherHistoryError } from "./error.js";
 export { isolateDirectory } from "./files.js";
 export { candidatesText } from "./moment-at-time.js";
 export { directoryAt, storeDigestOf } from "./object-store.js";
+export { refusalToChoose } from "./restoring.js";
 export { bumpForRestore } from "./revision-bump.js";
 export { removeAllScratch } from "./scratch.js";
 export type { Provenance } from "./succession.js";

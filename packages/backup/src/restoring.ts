@@ -94,6 +94,36 @@ export function findRestorePoint(
   });
 }
 
+/** Returns why a restore that names no history and no revision would refuse to choose, if it would. No backup is read. */
+export async function refusalToChoose(repository: Repository): Promise<string | undefined> {
+  const { location } = repository.store;
+  const standing = await readStanding(repository);
+  try {
+    refuseMixedFormats(location, chooseHistory(location, standing, undefined));
+    return undefined;
+  } catch (error) {
+    if (error instanceof BackupError) return error.message;
+    throw error;
+  }
+}
+
+/**
+ * After a downgrade, an earlier release continues the chain in format 1 past the newest file in format 2. That chain has
+ * later keys but may have older users and roles, so neither is the default.
+ */
+function refuseMixedFormats(directory: string, history: History): void {
+  const last = highestRevisionOf(history);
+  if (last <= history.newest.last) return;
+  throw new BackupError(
+    `${directory} has backups in format 2 up to revision ${history.newest.last}, and in format 1, where only keys are ` +
+      `exact, up to revision ${last}; choose one with --revision`,
+  );
+}
+
+function highestRevisionOf({ files }: History): number {
+  return files.reduce((highest, file) => Math.max(highest, file.last), 0);
+}
+
 async function search(
   { store }: Repository,
   history: History,
@@ -104,15 +134,8 @@ async function search(
   const directory = store.location;
   if (wanted !== undefined && time !== undefined) throw new BackupError("choose a revision or a time, not both");
   const moment = time && (await momentIn(history, histories, time, await readSignOfLife(store, history.id, undefined)));
-  // After a downgrade, an earlier release continues the chain in format 1 past the newest file in format 2. That chain has
-  // later keys but may have older users and roles, so neither is the default.
-  const last = history.files.reduce((highest, file) => Math.max(highest, file.last), 0);
-  if (wanted === undefined && moment === undefined && last > history.newest.last) {
-    throw new BackupError(
-      `${directory} has backups in format 2 up to revision ${history.newest.last}, and in format 1, where only keys are ` +
-        `exact, up to revision ${last}; choose one with --revision`,
-    );
-  }
+  if (wanted === undefined && moment === undefined) refuseMixedFormats(directory, history);
+  const last = highestRevisionOf(history);
   const revision = moment?.revision ?? wanted ?? last;
   const target = { revision, index: moment?.index, history };
   const needsAll = wanted === undefined && (moment === undefined || moment.index !== undefined);

@@ -20,12 +20,7 @@ export async function writeFirstRecord(
   for (const history of histories) {
     if (history !== current) replaced.push({ id: history.id, ...(await markOf(store, history, signal)) });
   }
-  await writeRecord(
-    store,
-    { number: 1, history: current?.id },
-    { known: histories.map(({ id }) => id), replaced },
-    signal,
-  );
+  await writeRecord(store, { number: 1, history: current?.id }, recordOf(histories, replaced), signal);
 }
 
 /** `silent` has the predecessors with the marks that the successor has watched. */
@@ -73,7 +68,12 @@ async function replaceRecord(
     await repository.recordSuccession(id, predecessor, signal, revision);
   }
   const number = (records[0]?.number ?? 0) + step;
-  await writeRecord(store, { number, history: history.id }, { known: histories.map(({ id }) => id), replaced }, signal);
+  await writeRecord(store, { number, history: history.id }, recordOf(histories, replaced), signal);
   // A reader may just have listed the previous record. Older ones do no harm where the store refuses to remove them.
   await Promise.allSettled(records.slice(1, 3).map(({ name }) => store.remove(name, signal)));
+}
+
+function recordOf(histories: readonly History[], replaced: CurrentRecord["replaced"]): CurrentRecord {
+  const revisions = Object.fromEntries(histories.map(({ id, newest }) => [id, newest.last]));
+  return { known: histories.map(({ id }) => id), revisions, replaced };
 }

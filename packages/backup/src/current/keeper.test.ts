@@ -37,15 +37,19 @@ function addFile(history, index, cluster = history) {
   objects.set(`${new Date().toISOString().replace(/[-:]/g, "")}-${cluster}-${history}-${index}-full-${index}.db`, "");
 }
 
-function keeperOf(history, confirm = async () => 1) {
+async function revisionOf(history) {
+  return (await repository.histories()).find(({ id }) => id === history).newest.last;
+}
+
+function keeperOf(history, confirm = () => revisionOf(history)) {
   return new HistoryKeeper(repository, { history, writer: "m", isRepeated: true, confirm, signal: undefined });
 }
 
-async function begin(history, cause, predecessor = undefined) {
+async function begin(history, cause, predecessor = undefined, cluster = history) {
   const from = (await repository.histories()).find(({ id }) => id === predecessor);
   const mark = from && cause !== "proof" ? await markOf(repository.store, from) : undefined;
   await writeOrigin(repository.store, history, { cause, predecessor, mark });
-  addFile(history, 9);
+  addFile(history, 9, cluster);
   return keeperOf(history);
 }
 
@@ -264,4 +268,125 @@ test("a copy that finds a new sign of life after an outage of the store does not
   vi.advanceTimersByTime(600_000);
   await production.showLife();
   expect([await run(30, copy), await restored()]).toEqual([["not-current"], a]);
+});
+
+/** Release 1.0.0 writes no origin and no sign of life. The leader sets the history aside. */
+async function beginByOldTimer() {
+  addFile(b, 5, a);
+  await repository.recordSuccession(b, a);
+  expect([await run(2, production), await restored()]).toEqual([["current"], a]);
+}
+
+test.each([a, b])("a leader of 1.0.0 in a history that was set aside causes a refusal, until %s is set", async (id) => {
+  await beginByOldTimer();
+  addFile(b, 7, a);
+  await refuses();
+  expect(await run(60, production, keeperOf(b))).toEqual(["undecided", "undecided"]);
+  await setCurrentHistory(repository, id);
+  expect(await restored()).toBe(id);
+  addFile(id === a ? b : a, 8, a);
+  await refuses();
+});
+
+test("a timer's history is ahead of the leader's only until its next shipment", async () => {
+  await beginByOldTimer();
+  addFile(b, 7, a);
+  expect([await run(2, production), production.isReviewDue]).toEqual([["undecided"], true]);
+  expect([await run(2, production), production.isReviewDue]).toEqual([["undecided"], false]);
+  addFile(a, 7);
+  expect([await run(2, production), await restored()]).toEqual([["current"], a]);
+});
+
+test("a successor does not take over while another history has later revisions", async () => {
+  await beginByOldTimer();
+  addFile(b, 20, a);
+  expect(await run(60, await begin(c, "proof", a, a))).toEqual(["undecided"]);
+  await setCurrentHistory(repository, c);
+  expect(await restored()).toBe(c);
+});
+
+test("an emptied cluster that overtakes the current history causes a refusal", async () => {
+  await writeOrigin(repository.store, b, { cause: "other" });
+  addFile(b, 5, a);
+  expect(await restored()).toBe(a);
+  addFile(b, 6, a);
+  await refuses();
+});
+
+test.each([
+  ["a restored copy", () => begin(b, "restore", a, a)],
+  ["a forced copy", () => begin(b, "force", a, a)],
+  ["a copy of an older history", () => begin(b, "unknown", c, a)],
+  ["a forced copy that has lost its proof", () => begin(c, "force", a, a).then(() => begin(b, "proof", c, a))],
+  ["a copy with its own cluster id and no origin", () => addFile(b, 9)],
+])("%s may have any revisions", async (_, copy) => {
+  await copy();
+  await run(2, production);
+  addFile(b, 1_000_000_000, (await repository.histories()).find(({ id }) => id === b).clusterId.toString(16));
+  expect([await run(2, production), await restored()]).toEqual([["current"], a]);
+});
+
+test("a history that comes from the current one is no copy, although that one was restored", async () => {
+  const leader = await begin(c, "restore", a);
+  await run(22, leader);
+  await begin(b, "proof", c, c);
+  expect(await run(2, leader)).toEqual(["current"]);
+  addFile(b, 10, c);
+  await refuses();
+});
+
+test("a choice that release 1.1 has recorded against a history with later revisions stays valid", async () => {
+  addFile(b, 9, a);
+  objects.set(`.current-3-${a}`, Buffer.from(JSON.stringify({ known: [a, b], replaced: [] })));
+  expect(await restored()).toBe(a);
+});
+
+/** Returns a function that turns the store into a copy which has missed all overwrites since this call. */
+function startCopy() {
+  const first = new Map(objects);
+  return () => [...first].map(([name, content]) => objects.has(name) && objects.set(name, content));
+}
+
+test("a copy that has missed the overwrites takes the restored cluster's history", async () => {
+  const missOverwrites = startCopy();
+  addFile(a, 6);
+  await run(2, production);
+  await run(22, await begin(b, "restore", a));
+  missOverwrites();
+  expect(await restored()).toBe(b);
+  await production.showLife();
+  await refuses();
+});
+
+test("an old sign of life of an idle cluster looks like a new one, until the command is run on the store", async () => {
+  const missOverwrites = startCopy();
+  await run(2, production);
+  await run(22, await begin(b, "restore", a));
+  missOverwrites();
+  await refuses();
+  await setCurrentHistory(repository, b);
+  missOverwrites();
+  expect(await restored()).toBe(b);
+});
+
+test("an old sign of life does not settle a successor that waits, and a copy learns of a settled drill", async () => {
+  const missOverwrites = startCopy();
+  addFile(a, 6);
+  await run(2, production);
+  await begin(b, "restore", a);
+  missOverwrites();
+  await refuses();
+  await run(2, production);
+  missOverwrites();
+  expect(await restored()).toBe(a);
+});
+
+test("a cluster that was restored from a copy which lacks the last sign of life needs the command", async () => {
+  const mark = await markOf(repository.store, (await readStanding(repository)).current);
+  await production.showLife();
+  await writeOrigin(repository.store, b, { cause: "restore", predecessor: a, mark });
+  addFile(b, 9);
+  expect([await run(60, keeperOf(b)), await restored()]).toEqual([["not-current"], a]);
+  await setCurrentHistory(repository, b);
+  expect(await restored()).toBe(b);
 });

@@ -8,7 +8,16 @@ import { writerOf } from "../records.js";
 import type { Repository } from "../repository.js";
 import { takeOver, writeFirstRecord } from "./decide.js";
 import { type CurrentRecord, readSignOfLife, setAside, showLife } from "./objects.js";
-import { defaultHistory, hasShownLife, isNewcomer, lineOf, markOf, readStanding, type Standing } from "./standing.js";
+import {
+  beganAsCopy,
+  defaultHistory,
+  hasShownLife,
+  isNewcomer,
+  lineOf,
+  markOf,
+  readStanding,
+  type Standing,
+} from "./standing.js";
 
 /**
  * What a restore does with the writer's history. It takes one that is `current`. It refuses while the history is `waiting` to
@@ -52,6 +61,7 @@ export class HistoryKeeper {
   /** When the last sign of life was stored, unless one has failed since. */
   #shownAt = Number.NEGATIVE_INFINITY;
   #reviewAt = Number.NEGATIVE_INFINITY;
+  #wasOvertaken = false;
 
   constructor(repository: Repository, options: KeeperOptions) {
     this.#repository = repository;
@@ -91,8 +101,12 @@ export class HistoryKeeper {
       if (await this.#act(standing, startedAt)) standing = await readStanding(this.#repository, signal);
       const verdict = verdictOn(standing, history);
       if (verdict !== "waiting") this.#watchedAt = undefined;
+      // A timer's history is ahead of the leader's only until the next shipment, so one more review follows at once.
+      const isOvertaken = standing.current?.id === history && standing.ahead.length > 0;
+      const isUrgent = verdict === "waiting" || (isOvertaken && !this.#wasOvertaken);
+      this.#wasOvertaken = isOvertaken;
       // The pause is limited, because the listing may have been slow only for an outage.
-      this.#reviewAt = startedAt + (verdict === "waiting" ? 0 : Math.min(pauseMs, 6 * reviewIntervalMs));
+      this.#reviewAt = startedAt + (isUrgent ? 0 : Math.min(pauseMs, 6 * reviewIntervalMs));
       return verdict;
     } catch (error) {
       this.#watchedAt = undefined;
@@ -134,13 +148,16 @@ export class HistoryKeeper {
   }
 
   async #setNewcomersAside(standing: Standing): Promise<boolean> {
-    const { current, origins } = standing;
+    const { histories, record, current, origins, aside } = standing;
     if (current?.id !== this.#options.history) return false;
     // A history without an origin may be this cluster's continuous backup, which a single backup must not displace.
     const isInDoubt = ({ id, clusterId }: History): boolean =>
       origins.get(id)?.cause === "fork" ||
       (!this.#options.isRepeated && !origins.has(id) && clusterId === current.clusterId);
-    const newcomers = standing.undecided.filter((history) => isNewcomer(standing, history) && !isInDoubt(history));
+    // The sign of life that has settled a drill may never reach a copy of the store, but a new object does.
+    const isNewCopy = ({ id }: History): boolean =>
+      beganAsCopy(origins.get(id)) && record?.known.includes(id) === false && !aside.has(id);
+    const newcomers = histories.filter((each) => (isNewcomer(standing, each) && !isInDoubt(each)) || isNewCopy(each));
     // Only life after the listing shows that this history has outlived their beginning.
     if (newcomers.length === 0 || !(await this.showLife())) return false;
     for (const { id } of newcomers) await setAside(this.#repository.store, id, this.#options.signal);

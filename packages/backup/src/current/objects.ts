@@ -27,6 +27,8 @@ export interface Mark {
 export interface CurrentRecord {
   /** The histories that the store had when the record was written. */
   readonly known: readonly string[];
+  /** The last revision that each of them had then. Release 1.1 recorded none. */
+  readonly revisions: Readonly<Record<string, number>>;
   /** The histories that were taken for dead, the latest last. A record of the operator has none. */
   readonly replaced: readonly (Mark & { readonly id: string })[];
 }
@@ -101,9 +103,11 @@ export async function readRecord(
   { name }: RecordName,
   signal: Signal,
 ): Promise<CurrentRecord | undefined> {
-  const { known, replaced } = await readFields(store, name, signal);
+  const { known, revisions: recorded, replaced } = await readFields(store, name, signal);
   if (!Array.isArray(known) || !Array.isArray(replaced)) return undefined;
-  return replaced.every((each): boolean => isMark(each) && "id" in each) ? { known, replaced } : undefined;
+  const revisions: CurrentRecord["revisions"] = Object(recorded);
+  if (Object.values(revisions).some((revision) => typeof revision !== "number")) return undefined;
+  return replaced.every((each): boolean => isMark(each) && "id" in each) ? { known, revisions, replaced } : undefined;
 }
 
 export function writeRecord(

@@ -1,12 +1,12 @@
 /** Decides which history of a store is current, and which others keep a restore from taking it. */
 
 import type { CancelSignal } from "@etcd-ts/client";
-import type { History } from "../catalogue.js";
+import { type History, mayBeOfCluster } from "../catalogue.js";
 import { BackupError } from "../error.js";
 import type { ObjectStore } from "../object-store.js";
 import type { Listing, Repository } from "../repository.js";
-import { inferredHistory } from "./inferred.js";
-import { type CurrentRecord, type Mark, readOrigin, readRecord, readSignOfLife } from "./objects.js";
+import { ancestryOf, inferredHistory } from "./inferred.js";
+import { type CurrentRecord, type Mark, type OriginName, readOrigin, readRecord, readSignOfLife } from "./objects.js";
 
 type Signal = CancelSignal | undefined;
 
@@ -17,6 +17,8 @@ export interface Standing extends Listing {
   readonly current: History | undefined;
   /** A restore has to name its history while there is any. */
   readonly undecided: readonly History[];
+  /** Those that are undecided only because they have overtaken the current history. They never take over by themselves. */
+  readonly ahead: readonly History[];
 }
 
 /** Reading a token takes a request. Histories that were replaced before these show life only by their files. */
@@ -30,14 +32,16 @@ export async function readStanding(repository: Repository, signal?: CancelSignal
     records: [latest, previous],
   } = listing;
   if (latest === undefined)
-    return { ...listing, record: undefined, current: inferredHistory(histories), undecided: [] };
+    return { ...listing, record: undefined, current: inferredHistory(histories), undecided: [], ahead: [] };
   const record = await readRecord(store, latest, signal);
   const current = latest.number === previous?.number ? undefined : histories.find(({ id }) => id === latest.history);
   const undecided: History[] = [];
+  const ahead: History[] = [];
   for (const history of histories.filter((each) => each !== current)) {
     if (record === undefined || (await isUndecided(store, listing, record, history, signal))) undecided.push(history);
+    else if (current !== undefined && hasOvertaken(listing, record, history, current)) ahead.push(history);
   }
-  return { ...listing, record, current, undecided };
+  return { ...listing, record, current, undecided: [...undecided, ...ahead], ahead };
 }
 
 async function isUndecided(
@@ -51,14 +55,47 @@ async function isUndecided(
   const lastSeen = replaced.find((each) => each.id === id);
   if (lastSeen !== undefined) {
     const isRecent = replaced.slice(-readTokensMax).includes(lastSeen);
-    return hasShownLife(lastSeen, isRecent ? await markOf(store, history, signal) : markOfFiles(history));
+    return isRecent ? hasLivedSince(store, history, lastSeen, signal) : hasShownLife(lastSeen, markOfFiles(history));
   }
   if (known.includes(id) || aside.has(id) || origins.get(id)?.cause === "other") return false;
   const { mark } = await readOrigin(store, origins.get(id), signal);
   const predecessor = histories.find((each) => each.id === history.predecessor);
-  return (
-    mark === undefined || predecessor === undefined || !hasShownLife(mark, await markOf(store, predecessor, signal))
-  );
+  return mark === undefined || predecessor === undefined || !(await hasLivedSince(store, predecessor, mark, signal));
+}
+
+/**
+ * Whether a history may have writes that a restore of the current one would lose. Release 1.0.0 reads no record, so its leader
+ * can continue a history that was set aside.
+ */
+function hasOvertaken(
+  listing: Listing,
+  { known, revisions }: CurrentRecord,
+  history: History,
+  current: History,
+): boolean {
+  const { id, newest } = history;
+  // A record of release 1.1 does not show what a history has gained since, and the choice that it holds must stay valid.
+  const recorded = known.includes(id) ? (revisions[id] ?? newest.last) : 0;
+  return newest.last > Math.max(recorded, current.newest.last) && !isCopy(listing, history, current);
+}
+
+/** Whether a history is of a restored or forced copy. Its cluster id shows that too, where no origin does. */
+function isCopy({ histories, origins }: Listing, history: History, current: History): boolean {
+  const shared = ancestryOf(current, histories);
+  if (!histories.some((each) => shared.has(each.id) && mayBeOfCluster(each, history.clusterId))) return true;
+  return [...ancestryOf(history, histories)].some((id = "") => !shared.has(id) && beganAsCopy(origins.get(id)));
+}
+
+/** The restore of a history that is not current has the cause `unknown`, but names that history. */
+export function beganAsCopy(origin: OriginName | undefined): boolean {
+  return origin?.predecessor !== undefined && origin.cause !== "proof";
+}
+
+/** A copy of the store may have missed the overwrites of a sign of life. One with a lower revision is older than the mark. */
+async function hasLivedSince(store: ObjectStore, history: History, mark: Mark, signal: Signal): Promise<boolean> {
+  const sign = await readSignOfLife(store, history.id, signal);
+  const token = sign !== undefined && sign.revision >= mark.revision ? sign.token : "";
+  return hasShownLife(mark, { ...markOfFiles(history), token });
 }
 
 export async function markOf(store: ObjectStore, history: History, signal: Signal): Promise<Mark> {
@@ -80,8 +117,8 @@ export function defaultHistory({ current, undecided }: Standing): History | unde
 }
 
 /** Whether a history was begun after the record was written, and nothing has decided about it yet. */
-export function isNewcomer({ undecided, record }: Standing, history: History): boolean {
-  return undecided.includes(history) && record?.known.includes(history.id) === false;
+export function isNewcomer({ undecided, ahead, record }: Standing, history: History): boolean {
+  return undecided.includes(history) && !ahead.includes(history) && record?.known.includes(history.id) === false;
 }
 
 /** Whether a history was begun for lack of proof, by a writer of the cluster that has gone on with the current one. */

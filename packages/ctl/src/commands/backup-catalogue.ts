@@ -76,13 +76,17 @@ async function report({ args, flags, io }: Context, name: "list" | "verify"): Pr
   if (format === undefined) throw badArguments(`backup ${name} writes ${[...formats.keys()].join(", ")}`);
   const { listBackups, verifyBackups } = await import("@etcd-ts/backup");
   const inspect = name === "list" ? listBackups : verifyBackups;
-  const histories = await withRepository(directory, { identityFile: flags.string("identity-file") }, (backups) =>
-    inspect(backups, { history: flags.string("history") || undefined }),
-  ).catch((error) => {
+  const { refusalToChoose } = await import("@etcd-ts/backup/internal");
+  const identityFile = flags.string("identity-file");
+  const { histories, refusal } = await withRepository(directory, { identityFile }, async (backups) => ({
+    histories: await inspect(backups, { history: flags.string("history") || undefined }),
+    refusal: name === "verify" ? await refusalToChoose(backups) : undefined,
+  })).catch((error) => {
     throw new ExitError(ExitCode.error, messageOf(error));
   });
   if (histories.length === 0) throw new ExitError(ExitCode.error, `${directory} has no backups`);
   io.out(format(histories));
+  if (refusal !== undefined) io.error(`Warning: a restore of the latest state would refuse: ${refusal}\n`);
   return histories;
 }
 
