@@ -1,5 +1,6 @@
 /** What our other packages use, and users are not promised. */
 
+export { bufferDefault } from "./continuous/options.js";
 export { setCurrentHistory } from "./current/decide.js";
 export { type Presence, presenceAfter } from "./current/presence.js";
 export { OtherHistoryError } from "./error.js";

@@ -34,6 +34,8 @@ export interface RepositoryOptions extends EncodingOptions {
   readonly scratchParent?: string | undefined;
   /** The number of milliseconds that a connection to the store may be silent. Default: 10 seconds. */
   readonly timeoutMs?: number | undefined;
+  /** @internal How much of a file an upload to S3 holds in memory. It is kept between 5 MiB and the default of 16 MiB. */
+  readonly partBytes?: number | undefined;
   /** Stored bytes that have been downloaded, and all that are known to be needed. */
   readonly onDownload?: ((sizeBytes: number, totalBytes: number) => void) | undefined;
 }
@@ -82,7 +84,7 @@ export class Repository {
   static async open(source: string | ObjectStore, options: RepositoryOptions = {}): Promise<Repository> {
     const encoding = await Encoding.open(options);
     const { timeoutMs = timeoutMsDefault } = options;
-    const store = typeof source === "string" ? await openStore(source, timeoutMs) : source;
+    const store = typeof source === "string" ? await openStore(source, timeoutMs, options.partBytes) : source;
     return new Repository(
       store instanceof DirectoryStore ? new LimitedStore(store, timeoutMs) : store,
       encoding,
@@ -452,8 +454,8 @@ async function* hashed(pieces: AsyncIterable<Uint8Array>, hash: Hash): AsyncGene
   }
 }
 
-async function openStore(url: string, timeoutMs: number): Promise<ObjectStore> {
+async function openStore(url: string, timeoutMs: number, partBytes: number | undefined): Promise<ObjectStore> {
   const address = parseStoreUrl(url);
   if (address.kind === "directory") return new DirectoryStore(address.path);
-  return new (await import("./s3-store.js")).S3Store(address, timeoutMs);
+  return new (await import("./s3-store.js")).S3Store(address, timeoutMs, partBytes);
 }

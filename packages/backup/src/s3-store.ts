@@ -10,8 +10,9 @@ import { MissingObjectError, type ObjectStore, type S3Address, type StoredObject
 import { proxyAgents } from "./proxy-agents.js";
 import { withTimeLimit } from "./time-limit.js";
 
-/** S3 allows 10,000 parts, so an object can have 156 GiB. An upload holds one part in memory. */
-const partBytes = 16 << 20;
+/** An upload holds one part in memory. S3 allows 10,000 parts of at least 5 MiB, so an object can have 48 to 156 GiB. */
+const partBytesMin = 5 << 20;
+const partBytesMax = 16 << 20;
 const attemptsMax = 3;
 const transferredBytesPerMsMin = 50;
 const abortUploadMs = 2000;
@@ -23,14 +24,16 @@ export class S3Store implements ObjectStore {
   readonly #address: S3Address;
   readonly #s3: S3;
   readonly #timeoutMs: number;
+  readonly #partBytes: number;
 
   /** A request is repeated when its connection is silent for `timeoutMs`. */
-  constructor(address: S3Address, timeoutMs: number) {
+  constructor(address: S3Address, timeoutMs: number, partBytes: number = partBytesMax) {
     const { bucket, prefix, endpoint, region, isPathStyle } = address;
     const { env } = process;
     this.location = `s3://${bucket}/${prefix}`.slice(0, -1);
     this.#address = address;
     this.#timeoutMs = timeoutMs;
+    this.#partBytes = Math.floor(Math.min(Math.max(partBytes, partBytesMin), partBytesMax));
     // The warning is about later versions of the SDK than the pinned one, and would break a member's JSON log.
     env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
     const { endpointProvider } = new S3({}).config;
@@ -131,7 +134,7 @@ export class S3Store implements ObjectStore {
     let UploadId: string | undefined;
     let sizeBytes = 0;
     try {
-      for await (const { isLast, ...part } of partsOf(content)) {
+      for await (const { isLast, ...part } of partsOf(content, this.#partBytes)) {
         const { length } = part.Body;
         sizeBytes += length;
         if (isLast && UploadId === undefined) {
@@ -223,6 +226,7 @@ async function configuredRegion(): Promise<string> {
 /** All but the last have exactly `partBytes`, as some services require. A part's bytes are reused for the next. */
 async function* partsOf(
   content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  partBytes: number,
 ): AsyncGenerator<{ readonly Body: Uint8Array; readonly ContentMD5: string; readonly isLast: boolean }> {
   let buffer = Buffer.allocUnsafe(64 << 10);
   let size = 0;
@@ -234,7 +238,7 @@ async function* partsOf(
         size = 0;
         sum = createHash("md5");
       }
-      if (size === buffer.length) buffer = Buffer.concat([buffer], size * 4);
+      if (size === buffer.length) buffer = Buffer.concat([buffer], Math.min(size * 16, partBytes));
       const taken = piece.subarray(0, buffer.length - size);
       buffer.set(taken, size);
       sum.update(taken);

@@ -6,6 +6,8 @@ import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import { BackupShipper } from "../maintenance/backup-shipper.js";
+import { memoryPlan } from "../maintenance/memory-plan.js";
+import { memoryLimitsOf } from "../maintenance/memory-quota.js";
 import type { Member } from "../member/member.js";
 import { trustedOwnClient } from "../rpc/trusted-own-client.js";
 
@@ -17,7 +19,7 @@ export interface MemberBackup {
 
 /** Checks the URL and the recipients, but does not contact the store: one that is absent must not prevent a start. */
 export async function openContinuousBackup(
-  { disk }: Pick<Env, "disk">,
+  { disk, process }: Pick<Env, "disk" | "process">,
   config: MemberConfig,
   fullIntervalMs: number,
 ): Promise<MemberBackup | undefined> {
@@ -26,10 +28,13 @@ export async function openContinuousBackup(
   const { ContinuousBackup, Repository } = await import("@etcd-ts/backup");
   // The directory for temporary files may be read-only, or in memory.
   const scratchParent = memory ? undefined : `${dataDir}/backup-scratch`;
-  const repository = await Repository.open(backupUrl, { recipients, scratchParent }).catch((error: Error) => {
+  const { backupBytes } = memoryPlan(memoryLimitsOf(process, config.memoryLimitBytes)?.totalBytes);
+  // Three uploads can run at once: new changes, merged ones and a full backup. Changes fill one segment while another is shipped.
+  const [partBytes, memoryBytes] = [backupBytes / 4, backupBytes / 8];
+  const repository = await Repository.open(backupUrl, { recipients, scratchParent, partBytes }).catch((error: Error) => {
     throw new BootstrapError(`cannot use --backup-url: ${error.message}`);
   });
-  const { directoryAt, isolateDirectory, storeDigestOf } = await import("@etcd-ts/backup/internal");
+  const { bufferDefault, directoryAt, isolateDirectory, storeDigestOf } = await import("@etcd-ts/backup/internal");
   let releases: readonly (() => void)[] = [];
   const release = (): void => {
     for (const each of releases) each();
@@ -59,6 +64,7 @@ export async function openContinuousBackup(
       const options = {
         fullIntervalMs,
         keptMs,
+        buffer: { ...bufferDefault, memoryBytes },
         isDeposed: () => isDeposed(member),
         member: writerName(config),
         restoreSettings: restoreSettingsOf(config),

@@ -16,6 +16,8 @@ export interface MemoryPlan {
   readonly queueBytes: number;
   /** @internal The results of writes with an id, which are kept for their repeats. */
   readonly writeRecordBytes: number;
+  /** @internal The changes that a continuous backup holds, and the parts that it is uploading. */
+  readonly backupBytes: number;
 }
 
 export function memoryPlan(totalBytes: number = Number.POSITIVE_INFINITY): MemoryPlan {
@@ -28,5 +30,6 @@ export function memoryPlan(totalBytes: number = Number.POSITIVE_INFINITY): Memor
     commitBytes: share(256, 8),
     queueBytes: share(16, 512),
     writeRecordBytes: share(32, 32),
+    backupBytes: share(16, 64),
   };
 }
