@@ -183,7 +183,7 @@ async function openUnderLock(
     watch: options.limits?.watch ?? {},
     ...secondDatabases(withOwner(env, log.wal.metadata), memberDirectory, commitBytes),
     checkpoints: config.memory ? undefined : { ...checkpoints, limits: options.limits?.checkpoint },
-    memoryLimits,
+    memoryLimits: memoryLimits && { ...memoryLimits, hasBackup: Boolean(config.backupUrl) },
     forgetTokens: () => login.assigned?.forgetAll(),
     metrics: options.metrics,
     transport: options.makeTransport?.(log),

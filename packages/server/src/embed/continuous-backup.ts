@@ -31,9 +31,11 @@ export async function openContinuousBackup(
   const { backupBytes } = memoryPlan(memoryLimitsOf(process, config.memoryLimitBytes)?.totalBytes);
   // Three uploads can run at once: new changes, merged ones and a full backup. Changes fill one segment while another is shipped.
   const [partBytes, memoryBytes] = [backupBytes / 4, backupBytes / 8];
-  const repository = await Repository.open(backupUrl, { recipients, scratchParent, partBytes }).catch((error: Error) => {
-    throw new BootstrapError(`cannot use --backup-url: ${error.message}`);
-  });
+  const repository = await Repository.open(backupUrl, { recipients, scratchParent, partBytes }).catch(
+    (error: Error) => {
+      throw new BootstrapError(`cannot use --backup-url: ${error.message}`);
+    },
+  );
   const { bufferDefault, directoryAt, isolateDirectory, storeDigestOf } = await import("@etcd-ts/backup/internal");
   let releases: readonly (() => void)[] = [];
   const release = (): void => {

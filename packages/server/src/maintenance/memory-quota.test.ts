@@ -66,3 +66,14 @@ test("keys with a lease count against the heap until it is revoked", () => {
   const limits = { totalBytes: 1 << 30, heapBytes: 1 << 20 };
   expect(fill(limits, 1n, (store) => store.apply({ leaseRevoke: { id: 1n } }))).toEqual([400, true]);
 });
+
+test.each([
+  [false, 54],
+  [true, 42],
+])("with a continuous backup (%s), one range may take %d of 256 MiB", (hasBackup, mebibytes) => {
+  const memory = new MemoryQuota(
+    { lessor: { sizeBytes: 0 } },
+    { totalBytes: 256 << 20, heapBytes: 1 << 30, hasBackup },
+  );
+  expect(memory.aloneBytesMax).toBe(mebibytes << 20);
+});

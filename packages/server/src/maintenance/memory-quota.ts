@@ -7,12 +7,15 @@
 
 import type { Lessor, Mvcc, Quota } from "@etcd-ts/store";
 import type { Logger, ProcessPort } from "../env.js";
+import { memoryPlan } from "./memory-plan.js";
 
 export interface MemoryLimits {
   /** The container's memory limit, or the machine's memory if there is no container. */
   readonly totalBytes: number;
   /** The size limit of V8's heap. */
   readonly heapBytes: number;
+  /** @internal Whether the member may run a continuous backup. */
+  readonly hasBackup?: boolean;
 }
 
 /** A process that does not know its limits, such as a simulated one, has no quota. */
@@ -72,7 +75,8 @@ export class MemoryQuota {
 
   /** Returns what one read may gather while the others wait. */
   get aloneBytesMax(): number {
-    return this.#readBytesBeside(programBytes);
+    const { totalBytes, hasBackup } = this.#limits;
+    return this.#readBytesBeside(programBytes + (hasBackup ? memoryPlan(totalBytes).backupBytes : 0));
   }
 
   #readBytesBeside(keptBytes: number): number {
