@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:http";
+import { createServer, request } from "node:http";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -23,9 +23,26 @@ const files = authority.sign("s3", ["s3.example.test"]);
 const tunnels = new Set();
 let s3, s3Host, subject, proxyHost;
 
+const page = '<!DOCTYPE html PUBLIC "-//W3C//DTD HTML 4.01//EN"><html><meta charset=utf-8><p>Error<hr></html>';
+const isAllowed = (headers) => headers["proxy-authorization"] === `Basic ${btoa("app:secret")}`;
+
+// As Squid does, it keeps connections open, and wants an absolute target and credentials in each request.
+const proxy = createServer((incoming, response) => {
+  const { url, method, headers } = incoming;
+  if (!url.startsWith("http://")) return response.writeHead(400).end(page);
+  if (!isAllowed(headers)) return response.writeHead(407).end(page);
+  const [, kind, status] = /^http:\/\/(page|xml|empty)-(\d+)/.exec(url) ?? [];
+  if (kind) return response.writeHead(Number(status)).end({ page, xml: "<html><p>Error</p></html>" }[kind]);
+  const forwarded = request(url.replace("s3.example.test", s3Host), { method, headers }, (answer) =>
+    answer.pipe(response.writeHead(answer.statusCode, { ...answer.headers, connection: "keep-alive" })),
+  );
+  incoming.pipe(forwarded);
+});
+
 // The proxy ends TLS in the place of the service, whose name nobody can resolve.
-const proxy = createServer().on("connect", ({ url, headers }, socket) => {
-  if (headers["proxy-authorization"] !== `Basic ${btoa("app:secret")}`) return socket.end("HTTP/1.1 407 No\r\n\r\n");
+proxy.on("connect", ({ url, headers }, socket) => {
+  if (!isAllowed(headers)) return socket.end("HTTP/1.1 407 No\r\n\r\n");
+  if (url.startsWith("denied.")) return socket.end(`HTTP/1.1 403 No\r\nContent-Length: ${page.length}\r\n\r\n${page}`);
   tunnels.add(url);
   socket.write("HTTP/1.1 200 OK\r\n\r\n");
   const secure = new TLSSocket(socket, {
@@ -74,7 +91,19 @@ test("HTTPS_PROXY tunnels to the configured endpoint, with the bucket in the pat
 });
 
 test("http_proxy gets the requests for an endpoint without TLS", async () => {
-  await backUp("plain", "http://s3.example.test", { http_proxy: `http://${s3Host}` });
+  await backUp("plain", "http://s3.example.test", { http_proxy: `http://app:secret@${proxyHost}` });
+});
+
+test.each([
+  ["http://page-503", "503 Service Unavailable"],
+  ["http://page-200", "200 OK"],
+  ["http://xml-403", "403 Forbidden"],
+  ["http://empty-404", "404 Not Found"],
+  ["https://denied", "403 Forbidden"],
+])("an error that is not from S3 shows its status: %s", async (host, status) => {
+  const variables = { HTTP_PROXY: `app:secret@${proxyHost}`, HTTPS_PROXY: `app:secret@${proxyHost}` };
+  const { stderr } = await backUp("none", `${host}.example.test`, variables).catch((error) => error);
+  expect(stderr).toContain(`the response is not from S3: HTTP status ${status}`);
 });
 
 test("an exempt host needs no valid proxy", async () => {

@@ -90,6 +90,8 @@ function proxiedAgent({ scheme, proxy, timeoutMs }: Route): HttpAgent {
   if (!URL.canParse(url) || !/^https?:/i.test(url)) {
     throw new BackupError(`${scheme.toUpperCase()}_PROXY is not an http or https URL`);
   }
-  const options = { keepAlive: true, timeout: timeoutMs };
-  return scheme === "http" ? new HttpProxyAgent(url, options) : new HttpsProxyAgent(url, options);
+  if (scheme === "https") return new HttpsProxyAgent(url, { keepAlive: true, timeout: timeoutMs });
+  // This agent adds the absolute target and the credentials to a request that is already queued only when it connects, so
+  // each request needs a connection of its own.
+  return new HttpProxyAgent(url, { keepAlive: false, timeout: timeoutMs });
 }

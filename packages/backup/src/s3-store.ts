@@ -1,6 +1,7 @@
 /** An object store in a bucket of S3 or a compatible service. This module, with the AWS SDK, is loaded on first use. */
 
 import { createHash } from "node:crypto";
+import { STATUS_CODES } from "node:http";
 import type { Readable } from "node:stream";
 import { S3, type S3ServiceException } from "@aws-sdk/client-s3";
 import type { CancelSignal } from "@etcd-ts/client";
@@ -38,6 +39,7 @@ export class S3Store implements ObjectStore {
     env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
     const { endpointProvider } = new S3({}).config;
     let found: Promise<string> | undefined;
+    const agents = proxyAgents(env, timeoutMs);
     this.#s3 = new S3({
       ...(endpoint === undefined ? {} : { endpoint }),
       // The SDK does not read AWS_DEFAULT_REGION, but the AWS command line does.
@@ -50,7 +52,9 @@ export class S3Store implements ObjectStore {
       // Many compatible services lack the newer checksums. Uploads have Content-MD5, and files their own SHA-256.
       requestChecksumCalculation: "WHEN_REQUIRED",
       responseChecksumValidation: "WHEN_REQUIRED",
-      requestHandler: { connectionTimeout: timeoutMs, socketTimeout: timeoutMs, ...proxyAgents(env, timeoutMs) },
+      // With `Expect: 100-continue`, the agent for `HTTP_PROXY` sends the header of an upload again after its body.
+      ...(agents.httpAgent === undefined ? {} : { expectContinueHeader: false }),
+      requestHandler: { connectionTimeout: timeoutMs, socketTimeout: timeoutMs, ...agents },
     });
   }
 
@@ -201,13 +205,21 @@ export class S3Store implements ObjectStore {
     const what = name === "" ? this.location : `${this.location}/${name}`;
     const { name: kind, message, code } = cause as NodeJS.ErrnoException;
     if (kind === "NoSuchKey") return new MissingObjectError(`${what} is missing`);
-    if ((cause as Partial<S3ServiceException>).$metadata?.httpStatusCode === 407) {
-      return new BackupError(`cannot ${verb} ${what}: the proxy requires authentication (status 407)`, { cause });
-    }
     const detail = (message || code || "").split("\n")[0];
     const isPlain = kind === "Error" || kind === "BackupError";
-    return new BackupError(`cannot ${verb} ${what}: ${isPlain ? "" : `${kind}: `}${detail}`, { cause });
+    const reason = foreignResponseOf(cause) ?? (isPlain ? detail : `${kind}: ${detail}`);
+    return new BackupError(`cannot ${verb} ${what}: ${reason}`, { cause });
   }
+}
+
+/** Describes a response that a proxy, a load balancer or another web server has sent. S3's errors have a code. */
+function foreignResponseOf(error: unknown): string | undefined {
+  const { $metadata, Code, code } = error as Partial<S3ServiceException> & { Code?: string; code?: string };
+  const status = $metadata?.httpStatusCode;
+  if (status === 407) return "the proxy requires authentication (status 407)";
+  // `code` is that of a connection which broke during the response.
+  if (status === undefined || Code !== undefined || code !== undefined) return undefined;
+  return `the response is not from S3: HTTP status ${status} ${STATUS_CODES[status] ?? ""}`.trimEnd();
 }
 
 /** What the SDK's own chain finds. Without any, AWS redirects to the bucket's region, and most other services ignore it. */
