@@ -2,13 +2,20 @@
 
 import type { Note } from "./environment.js";
 import type { FlagValues } from "./flag-values.js";
-import { legacyFlags } from "./legacy-flags.js";
+import { flagTable } from "./flags.js";
+import { legacyFlags, legacyValues } from "./legacy-flags.js";
 
 /**
- * Gives the legacy flags that were set their effect, with a warning for each. Where today's flag or gate is set too, it
+ * Gives the legacy flags and values that were set their effect, with a warning for each. Where today's flag or gate is set too, it
  * wins. Returns the error, if any.
  */
 export function applyLegacyFlags(values: FlagValues, notes: Note[]): string | undefined {
+  for (const [flag, text] of legacyValues) {
+    if (values.textOf(flag) !== text) continue;
+    values.setText(flag, flagTable[flag].default);
+    const message = `--${flag}=${text} was removed from etcd; ${flagTable[flag].default} is used instead`;
+    notes.push({ level: "warn", message, fields: { flag } });
+  }
   const gates: string[] = [];
   for (const [name, legacy] of legacyFlags) {
     const text = values.textOf(name);

@@ -12,6 +12,8 @@ const hourMs = 3_600_000;
 
 /** A whole number means hours or revisions, other text is a duration; 0 turns compaction off. */
 export function parseAutoCompaction(mode: string, text: string): Parsed<AutoCompaction> {
+  // The mode was empty by default in the files of etcd 3.4 and 3.5. It matters only with a retention.
+  if (mode === "" && (text === "" || text === "0")) return accepted({ kind: "off" });
   if (mode !== "periodic" && mode !== "revision") {
     return refused(`unknown auto-compaction-mode ${JSON.stringify(mode)}`);
   }

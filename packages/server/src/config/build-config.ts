@@ -87,15 +87,17 @@ function build(values: FlagValues, options: BuildOptions, notes: Note[]): Member
     peerTls,
     ...tls,
     log,
-    tracing: buildTracing(values),
+    tracing: buildTracing(values, notes),
   };
 }
 
-function buildTracing(values: FlagValues): TracingConfig | undefined {
+function buildTracing(values: FlagValues, notes: Note[]): TracingConfig | undefined {
   if (!values.get("enable-distributed-tracing")) return undefined;
   const address = values.get("distributed-tracing-address");
   if (!/^(\[[^\]]+\]|[^:]+):\d+$/.test(address)) {
-    throw new InvalidConfig(`--distributed-tracing-address ${JSON.stringify(address)} must be host:port`);
+    const message = "--distributed-tracing-address must be host:port; no traces are exported";
+    notes.push({ level: "warn", message, fields: { flag: "distributed-tracing-address" } });
+    return undefined;
   }
   return {
     address,
@@ -112,14 +114,11 @@ const deprecations: Partial<Record<FlagName, string>> = {
     "--v2-deprecation is deprecated and scheduled for removal in v3.8. The default value is enforced, ignoring user input.",
 };
 
-/** Warns of flags that have no effect, and refuses the v2 proxy. */
+/** Warns of flags that have no effect. */
 function checkSupport(values: FlagValues, notes: Note[]): void {
   for (const flag of flagNames) {
     if (flagTable[flag].support === "full" || !values.isSet(flag)) continue;
     notes.push({ level: "warn", message: deprecations[flag] ?? "this flag has no effect", fields: { flag } });
-  }
-  if (values.get("discovery-fallback") === "proxy") {
-    throw new InvalidConfig(`v2 proxy is deprecated, and --discovery-fallback can't be configured as "proxy"`);
   }
 }
 
@@ -230,7 +229,9 @@ function reachable(
 function buildInitialCluster(values: FlagValues, peerUrls: readonly MemberUrl[]): string {
   const text = values.get("initial-cluster");
   const name = values.get("name");
-  const isDiscovered = values.get("discovery-srv") !== "" || values.get("discovery-endpoints").length > 0;
+  const hasV2Discovery = /^https?:/i.test(values.textOf("discovery") ?? "");
+  const isDiscovered =
+    hasV2Discovery || values.get("discovery-srv") !== "" || values.get("discovery-endpoints").length > 0;
   if (isDiscovered && !values.isSet("initial-cluster")) return "";
   if (name === "default" || !hasDefault(values, "initial-cluster")) return text;
   return peerUrls.map((url) => `${name}=${url.text}`).join(",");

@@ -47,6 +47,11 @@ export function localCluster(flags: Pick<InitialClusterFlags, "initialCluster" |
   const parsed = parseInitialCluster(flags.initialCluster);
   if (parsed.kind === "invalid") throw new BootstrapError(`error setting up initial cluster: ${parsed.message}`);
   const { cluster } = parsed;
+  if (cluster.size === 0) {
+    throw new BootstrapError(
+      "a member without data needs --initial-cluster, --discovery-endpoints or --discovery-srv; --discovery was removed from etcd",
+    );
+  }
   if (!cluster.has(flags.name))
     throw new BootstrapError(
       `couldn't find local name ${JSON.stringify(flags.name)} in the initial cluster configuration`,

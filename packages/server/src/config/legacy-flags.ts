@@ -48,14 +48,24 @@ export const legacyFlags: ReadonlyMap<string, LegacyFlag> = new Map<string, Lega
   ["experimental-txn-mode-write-with-shared-buffer", { gate: "TxnModeWriteWithSharedBuffer" }],
   ["experimental-enable-v2v3", { kind: "string" }],
   ["enable-v2", { kind: "bool" }],
+  ["next-cluster-version-compatible", { kind: "bool" }],
+  // A member with data never used it. `buildInitialCluster` keeps one without data from founding a cluster of its own.
+  ["discovery", { kind: "string" }],
   ["discovery-proxy", { kind: "string" }],
   ["debug", { kind: "bool" }],
+  ["log-output", { flag: "log-outputs" }],
   ["log-package-levels", { kind: "string" }],
   // Started as a member, what was a v2 proxy would form a cluster of its own.
   ["proxy", { kind: "string", only: "off" }],
   ...["dial-timeout", "failure-wait", "read-timeout", "refresh-interval", "write-timeout"].map(
     (name) => [`proxy-${name}`, { kind: "uint" }] as const,
   ),
+]);
+
+/** Values that etcd 3.7 refuses for a flag that it still has. The flag's default takes their place. */
+export const legacyValues: ReadonlyMap<FlagName, string> = new Map([
+  ["logger", "capnslog"],
+  ["discovery-fallback", "proxy"],
 ]);
 
 export function legacyKind(legacy: LegacyFlag): FlagKind {

@@ -1,7 +1,8 @@
 import { limits } from "@etcd-ts/api";
 import { describe, expect, test } from "vitest";
 import { readConfigFile } from "./config-file.js";
-import { type FlagName, flagNames, flagTable } from "./flags.js";
+import { environmentName, type FlagName, flagNames, flagTable } from "./flags.js";
+import { localCluster } from "./initial-cluster.js";
 import { configFilePath, configFromFlags, type LoadResult, loadConfig } from "./load-config.js";
 import type { MemberConfig } from "./member-config.js";
 import { startFields } from "./start-fields.js";
@@ -233,10 +234,6 @@ describe("command line", () => {
       "--tls-min-version=TLS1.3 --tls-max-version=TLS1.2",
       "1: min version (TLS1.3) is greater than max version (TLS1.2)",
     ],
-    [
-      "--discovery-fallback=proxy",
-      `1: v2 proxy is deprecated, and --discovery-fallback can't be configured as "proxy"`,
-    ],
     ["--logger=foo", '1: unknown logger option "foo"'],
     ["--log-format=foo", "1: unknown log format: foo, supported values json, console"],
     ["--log-outputs=default,stderr", '1: multi logoutput for "default" is not supported yet'],
@@ -252,7 +249,8 @@ describe("command line", () => {
       "--listen-metrics-urls=https://127.0.0.1:1",
       "1: client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url",
     ],
-    ["--v2-deprecation=not-yet", '2: invalid value "not-yet" for flag -v2-deprecation: invalid value "not-yet"'],
+    ["--v2-deprecation=foo", '2: invalid value "foo" for flag -v2-deprecation: invalid value "foo"'],
+    ["--auto-compaction-mode= --auto-compaction-retention=1", '1: unknown auto-compaction-mode ""'],
     ["--config-file=/none", "1: open /none: no such file or directory"],
     ["--help", "print"],
     ["-h --max-wals=abc", "print"],
@@ -283,7 +281,10 @@ describe("command line", () => {
     });
     expect(error([on, "--distributed-tracing-sampling-rate=-1"])).toContain("must be from 0 to 1000000");
     expect(error([on, "--distributed-tracing-sampling-rate=1000001"])).toContain("must be from 0 to 1000000");
-    expect(error([on, "--distributed-tracing-address=http://x"])).toContain("must be host:port");
+    expect(load(["--name=a", on, "--distributed-tracing-address=http://x"])).toMatchObject({
+      config: { tracing: undefined },
+      notes: [{ level: "warn", message: expect.stringContaining("must be host:port") }],
+    });
   });
 
   test("where the log goes, and when its file is full", () => {
@@ -482,6 +483,41 @@ test("a flag that etcd will give up is warned of in etcd's words", () => {
   const result = load(["--max-snapshots=10"]);
   const message = "--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8.";
   expect(result).toMatchObject({ notes: expect.arrayContaining([expect.objectContaining({ message })]) });
+});
+
+describe("settings of etcd 3.4 to 3.6", () => {
+  const sources = (flag: FlagName, value: string) => [
+    load(["--name=a", `--${flag}=${value}`]),
+    load(["--name=a"], { environment: { [environmentName(flag)]: value } }),
+    load(["--config-file=f"], { file: `name: a\n${flag}: ${value}` }),
+  ];
+
+  test.each([
+    ["logger", "capnslog"],
+    ["discovery-fallback", "proxy"],
+    ["v2-deprecation", "not-yet"],
+    ["log-output", "stderr"],
+    ["next-cluster-version-compatible", "true"],
+  ])("%s=%s only causes a warning, as a flag, a variable and a key", (flag, value) => {
+    for (const result of sources(flag, value)) {
+      expect(result.config).toEqual(config(["--name=a"]));
+      expect(JSON.stringify(result.notes.filter(({ level }) => level === "warn"))).toContain(flag);
+    }
+  });
+
+  test.each(["--discovery=", "--auto-compaction-mode="])("%s changes nothing", (flag) => {
+    expect(config([flag])).toEqual(config([]));
+  });
+
+  test("log-output sets the outputs", () => {
+    for (const result of sources("log-output", "stdout")) expect(result.config.log.outputs).toEqual(["stdout"]);
+  });
+
+  test("with a URL of the v2 discovery, a member without data founds no cluster of its own", () => {
+    for (const result of sources("discovery", "https://discovery.example.test/token")) {
+      expect(() => localCluster(result.config)).toThrow("a member without data needs --initial-cluster");
+    }
+  });
 });
 
 describe("settings that etcd starts with", () => {

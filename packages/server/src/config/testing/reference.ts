@@ -20,6 +20,8 @@ A member is configured by flags, variables or a file, with etcd's names, default
 - Durations are \`300ms\`, \`1h30m\` and so on, and \`--backup-retention\` also takes \`30d\`. In the file a bare number means nanoseconds, unless the table names a unit.
   One that is far too small causes a warning, or is refused if the setting is etcd-ts's own.
 - The \`--experimental-*\` settings of etcd 3.4 to 3.6 set their successors, with a warning. If both are set, the successor wins.
+  So does \`--log-output\`. Their other removed settings, such as \`--enable-v2\`, \`--logger=capnslog\` and \`--discovery\`, only cause a warning.
+- \`--proxy\` must be \`off\`. A member without data does not start from a \`--discovery\` URL; give it \`--initial-cluster\`.
 - An unreadable flag ends the program with code 2, and a refused value with code 1. Two kinds of variables only cause a warning: an invalid \`ETCD_MEMORY\`,
   and one that tunes backups, \`--restore-from\` or \`--join\` while that feature is off.
 
