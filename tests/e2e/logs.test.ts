@@ -1,6 +1,6 @@
 /** What a member as a process writes: its log, and the audit log. */
 
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { build } from "@etcd-ts/api/internal/build";
@@ -88,6 +88,10 @@ test("slow requests are logged with what was asked and where the time went", () 
   expect(ofMessage("request stats")).toContainEqual(
     expect.objectContaining({ "response type": "/etcdserverpb.KV/Range", remote: expect.stringMatching(/^127/) }),
   );
+});
+
+test("only its owner can read a new audit log", () => {
+  expect(statSync(auditFile).mode & 0o777).toBe(0o600);
 });
 
 test("the audit log has every call, whichever way it came and however it ended, and no value", () => {

@@ -104,6 +104,21 @@ test("a store that refuses, hangs or is no S3 service never passes for an empty 
   await expect(impatient.store.list()).rejects.toThrow("cannot list s3://bucket/prod");
 });
 
+test.each([
+  [1, [5, 5, 1]],
+  [8, [8, 3]],
+])("a share of %d MiB for an upload gives parts of %j MiB", async (share, sizes) => {
+  const { s3, store } = await openS3({ partBytes: share << 20 });
+  const content = randomBytes(11 << 20);
+  let parts;
+  s3.fault = () => {
+    parts = s3.uploads.get("prod/whole");
+  };
+  await store.put("whole", [content]);
+  expect(parts.map(({ length }) => length / 2 ** 20)).toEqual(sizes);
+  expect(s3.objects.get("prod/whole").equals(content)).toBe(true);
+});
+
 test("a large object goes in parts, and a failed upload leaves nothing", async () => {
   const { s3, store } = await openS3();
   const content = randomBytes(17 << 20);
