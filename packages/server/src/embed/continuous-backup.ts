@@ -28,14 +28,8 @@ export async function openContinuousBackup(
   const { ContinuousBackup, Repository } = await import("@etcd-ts/backup");
   // The directory for temporary files may be read-only, or in memory.
   const scratchParent = memory ? undefined : `${dataDir}/backup-scratch`;
-  const { backupBytes } = memoryPlan(memoryLimitsOf(process, config.memoryLimitBytes)?.totalBytes);
-  // Three uploads can run at once: new changes, merged ones and a full backup. Changes fill one segment while another is shipped.
-  const [partBytes, memoryBytes] = [backupBytes / 4, backupBytes / 8];
-  const repository = await Repository.open(backupUrl, { recipients, scratchParent, partBytes }).catch(
-    (error: Error) => {
-      throw new BootstrapError(`cannot use --backup-url: ${error.message}`);
-    },
-  );
+  const { partBytes, memoryBytes } = bufferSizesOf(process, config);
+  const repository = await Repository.open(backupUrl, { recipients, scratchParent, partBytes }).catch(refuseUrl);
   const { bufferDefault, directoryAt, isolateDirectory, storeDigestOf } = await import("@etcd-ts/backup/internal");
   let releases: readonly (() => void)[] = [];
   const release = (): void => {
@@ -92,6 +86,19 @@ export async function openContinuousBackup(
       return shipper?.stop().finally(release) ?? repository.close();
     },
   };
+}
+
+/** Three uploads can run at once: new changes, merged ones and a full backup. Changes fill one segment while another is shipped. */
+function bufferSizesOf(
+  process: Env["process"],
+  { memoryLimitBytes }: MemberConfig,
+): { readonly partBytes: number; readonly memoryBytes: number } {
+  const { backupBytes } = memoryPlan(memoryLimitsOf(process, memoryLimitBytes)?.totalBytes);
+  return { partBytes: backupBytes / 4, memoryBytes: backupBytes / 8 };
+}
+
+function refuseUrl(error: Error): never {
+  throw new BootstrapError(`cannot use --backup-url: ${error.message}`);
 }
 
 function isDeposed({ leader, memberId }: Member): boolean {
