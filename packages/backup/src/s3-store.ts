@@ -1,6 +1,7 @@
 /** An object store in a bucket of S3 or a compatible service. This module, with the AWS SDK, is loaded on first use. */
 
 import { createHash } from "node:crypto";
+import { STATUS_CODES } from "node:http";
 import type { Readable } from "node:stream";
 import { S3, type S3ServiceException } from "@aws-sdk/client-s3";
 import type { CancelSignal } from "@etcd-ts/client";
@@ -10,8 +11,9 @@ import { MissingObjectError, type ObjectStore, type S3Address, type StoredObject
 import { proxyAgents } from "./proxy-agents.js";
 import { withTimeLimit } from "./time-limit.js";
 
-/** S3 allows 10,000 parts, so an object can have 156 GiB. An upload holds one part in memory. */
-const partBytes = 16 << 20;
+/** An upload holds one part in memory. S3 allows 10,000 parts of at least 5 MiB, so an object can have 48 to 156 GiB. */
+const partBytesMin = 5 << 20;
+const partBytesMax = 16 << 20;
 const attemptsMax = 3;
 const transferredBytesPerMsMin = 50;
 const abortUploadMs = 2000;
@@ -23,18 +25,21 @@ export class S3Store implements ObjectStore {
   readonly #address: S3Address;
   readonly #s3: S3;
   readonly #timeoutMs: number;
+  readonly #partBytes: number;
 
   /** A request is repeated when its connection is silent for `timeoutMs`. */
-  constructor(address: S3Address, timeoutMs: number) {
+  constructor(address: S3Address, timeoutMs: number, partBytes: number = partBytesMax) {
     const { bucket, prefix, endpoint, region, isPathStyle } = address;
     const { env } = process;
     this.location = `s3://${bucket}/${prefix}`.slice(0, -1);
     this.#address = address;
     this.#timeoutMs = timeoutMs;
+    this.#partBytes = Math.floor(Math.min(Math.max(partBytes, partBytesMin), partBytesMax));
     // The warning is about later versions of the SDK than the pinned one, and would break a member's JSON log.
     env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
     const { endpointProvider } = new S3({}).config;
     let found: Promise<string> | undefined;
+    const agents = proxyAgents(env, timeoutMs);
     this.#s3 = new S3({
       ...(endpoint === undefined ? {} : { endpoint }),
       // The SDK does not read AWS_DEFAULT_REGION, but the AWS command line does.
@@ -47,7 +52,9 @@ export class S3Store implements ObjectStore {
       // Many compatible services lack the newer checksums. Uploads have Content-MD5, and files their own SHA-256.
       requestChecksumCalculation: "WHEN_REQUIRED",
       responseChecksumValidation: "WHEN_REQUIRED",
-      requestHandler: { connectionTimeout: timeoutMs, socketTimeout: timeoutMs, ...proxyAgents(env, timeoutMs) },
+      // With `Expect: 100-continue`, the agent for `HTTP_PROXY` sends the header of an upload again after its body.
+      ...(agents.httpAgent === undefined ? {} : { expectContinueHeader: false }),
+      requestHandler: { connectionTimeout: timeoutMs, socketTimeout: timeoutMs, ...agents },
     });
   }
 
@@ -131,7 +138,7 @@ export class S3Store implements ObjectStore {
     let UploadId: string | undefined;
     let sizeBytes = 0;
     try {
-      for await (const { isLast, ...part } of partsOf(content)) {
+      for await (const { isLast, ...part } of partsOf(content, this.#partBytes)) {
         const { length } = part.Body;
         sizeBytes += length;
         if (isLast && UploadId === undefined) {
@@ -198,13 +205,21 @@ export class S3Store implements ObjectStore {
     const what = name === "" ? this.location : `${this.location}/${name}`;
     const { name: kind, message, code } = cause as NodeJS.ErrnoException;
     if (kind === "NoSuchKey") return new MissingObjectError(`${what} is missing`);
-    if ((cause as Partial<S3ServiceException>).$metadata?.httpStatusCode === 407) {
-      return new BackupError(`cannot ${verb} ${what}: the proxy requires authentication (status 407)`, { cause });
-    }
     const detail = (message || code || "").split("\n")[0];
     const isPlain = kind === "Error" || kind === "BackupError";
-    return new BackupError(`cannot ${verb} ${what}: ${isPlain ? "" : `${kind}: `}${detail}`, { cause });
+    const reason = foreignResponseOf(cause) ?? (isPlain ? detail : `${kind}: ${detail}`);
+    return new BackupError(`cannot ${verb} ${what}: ${reason}`, { cause });
   }
+}
+
+/** Describes a response that a proxy, a load balancer or another web server has sent. S3's errors have a code. */
+function foreignResponseOf(error: unknown): string | undefined {
+  const { $metadata, Code, code } = error as Partial<S3ServiceException> & { Code?: string; code?: string };
+  const status = $metadata?.httpStatusCode;
+  if (status === 407) return "the proxy requires authentication (status 407)";
+  // `code` is that of a connection which broke during the response.
+  if (status === undefined || Code !== undefined || code !== undefined) return undefined;
+  return `the response is not from S3: HTTP status ${status} ${STATUS_CODES[status] ?? ""}`.trimEnd();
 }
 
 /** What the SDK's own chain finds. Without any, AWS redirects to the bucket's region, and most other services ignore it. */
@@ -223,6 +238,7 @@ async function configuredRegion(): Promise<string> {
 /** All but the last have exactly `partBytes`, as some services require. A part's bytes are reused for the next. */
 async function* partsOf(
   content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  partBytes: number,
 ): AsyncGenerator<{ readonly Body: Uint8Array; readonly ContentMD5: string; readonly isLast: boolean }> {
   let buffer = Buffer.allocUnsafe(64 << 10);
   let size = 0;
@@ -234,7 +250,7 @@ async function* partsOf(
         size = 0;
         sum = createHash("md5");
       }
-      if (size === buffer.length) buffer = Buffer.concat([buffer], size * 4);
+      if (size === buffer.length) buffer = Buffer.concat([buffer], Math.min(size * 16, partBytes));
       const taken = piece.subarray(0, buffer.length - size);
       buffer.set(taken, size);
       sum.update(taken);

@@ -6,6 +6,8 @@ import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import { BackupShipper } from "../maintenance/backup-shipper.js";
+import { memoryPlan } from "../maintenance/memory-plan.js";
+import { memoryLimitsOf } from "../maintenance/memory-quota.js";
 import type { Member } from "../member/member.js";
 import { trustedOwnClient } from "../rpc/trusted-own-client.js";
 
@@ -17,7 +19,7 @@ export interface MemberBackup {
 
 /** Checks the URL and the recipients, but does not contact the store: one that is absent must not prevent a start. */
 export async function openContinuousBackup(
-  { disk }: Pick<Env, "disk">,
+  { disk, process }: Pick<Env, "disk" | "process">,
   config: MemberConfig,
   fullIntervalMs: number,
 ): Promise<MemberBackup | undefined> {
@@ -26,10 +28,9 @@ export async function openContinuousBackup(
   const { ContinuousBackup, Repository } = await import("@etcd-ts/backup");
   // The directory for temporary files may be read-only, or in memory.
   const scratchParent = memory ? undefined : `${dataDir}/backup-scratch`;
-  const repository = await Repository.open(backupUrl, { recipients, scratchParent }).catch((error: Error) => {
-    throw new BootstrapError(`cannot use --backup-url: ${error.message}`);
-  });
-  const { directoryAt, isolateDirectory, storeDigestOf } = await import("@etcd-ts/backup/internal");
+  const { partBytes, memoryBytes } = bufferSizesOf(process, config);
+  const repository = await Repository.open(backupUrl, { recipients, scratchParent, partBytes }).catch(refuseUrl);
+  const { bufferDefault, directoryAt, isolateDirectory, storeDigestOf } = await import("@etcd-ts/backup/internal");
   let releases: readonly (() => void)[] = [];
   const release = (): void => {
     for (const each of releases) each();
@@ -59,6 +60,7 @@ export async function openContinuousBackup(
       const options = {
         fullIntervalMs,
         keptMs,
+        buffer: { ...bufferDefault, memoryBytes },
         isDeposed: () => isDeposed(member),
         member: writerName(config),
         restoreSettings: restoreSettingsOf(config),
@@ -84,6 +86,19 @@ export async function openContinuousBackup(
       return shipper?.stop().finally(release) ?? repository.close();
     },
   };
+}
+
+/** Three uploads can run at once: new changes, merged ones and a full backup. Changes fill one segment while another is shipped. */
+function bufferSizesOf(
+  process: Env["process"],
+  { memoryLimitBytes }: MemberConfig,
+): { readonly partBytes: number; readonly memoryBytes: number } {
+  const { backupBytes } = memoryPlan(memoryLimitsOf(process, memoryLimitBytes)?.totalBytes);
+  return { partBytes: backupBytes / 4, memoryBytes: backupBytes / 8 };
+}
+
+function refuseUrl(error: Error): never {
+  throw new BootstrapError(`cannot use --backup-url: ${error.message}`);
 }
 
 function isDeposed({ leader, memberId }: Member): boolean {
