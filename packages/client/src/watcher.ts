@@ -59,6 +59,8 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
   readonly created: Promise<ResponseHeader>;
   /** Tells the stream what must still be true of the cluster when the watch resumes. */
   readonly history: SeenHistory = new SeenHistory();
+  /** @internal A consumer with little memory may lower it. */
+  waitingBytesMax: number = waitingBytesMax;
   readonly #request: WatchCreateRequestInit;
   readonly #host: WatcherHost;
   readonly #queue: AsyncQueue<WatchResponse>;
@@ -224,7 +226,7 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     const last = lastEvent?.kv?.modRevision ?? header.revision;
     this.#nextRevision = Math.max(this.#nextRevision, last + 1);
     this.#queue.push({ header, events: all });
-    if (this.#queue.size > 0 && this.#waitingBytes > waitingBytesMax) {
+    if (this.#queue.size > 0 && this.#waitingBytes > this.waitingBytesMax) {
       this.#parked = true;
       this.#host.park(this);
     }

@@ -133,8 +133,11 @@ export class RecordBuffer {
   async #watch(client: EtcdClient): Promise<void> {
     const options = { startRevision: this.#revision + 1, requireLeader: false };
     let record: KeyRecord | undefined;
+    const watcher = watchMember(client, { ...options, signal: this.#closing.signal });
+    // Changes wait there while a segment is written to the disk.
+    watcher.waitingBytesMax = Math.min(watcher.waitingBytesMax, Math.max(2 * this.#limits.memoryBytes, 4 << 20));
     // Responses have whole revisions, and each revision has an event.
-    for await (const { events } of watchMember(client, { ...options, signal: this.#closing.signal })) {
+    for await (const { events } of watcher) {
       if (events.length === 0) continue;
       const segment = this.#open ?? { records: [], path: undefined, last: 0, sizeBytes: 0 };
       if (this.#open === undefined) this.#segments.push(segment);
