@@ -223,3 +223,48 @@ test("a backup whose snapshot has no room fails and the member lives", async () 
     until("a failed backup", 120_000, async () => member.logTail().includes("a backup leaves") || undefined),
   );
 });
+
+/** Puts each key once, and then every `step`th again in a scattered order. Returns the last revision. */
+async function overwrite({ kv, maintenance }, { keys, step, value }) {
+  const all = Array.from({ length: keys }, (_, i) => i);
+  const again = all.filter((i) => i % step === 0).sort((a, b) => ((a * 7919) % 1009) - ((b * 7919) % 1009));
+  const order = [...all, ...again];
+  for (let at = 0; at < order.length; at += 50) {
+    await Promise.all(order.slice(at, at + 50).map((i) => kv.put(`key/${i}`, value())));
+  }
+  const { header } = await kv.put("last", "");
+  // A hash waits until all is committed.
+  await maintenance.hash();
+  return header.revision;
+}
+
+const halfZeros = (bytes) => Buffer.concat([randomBytes(bytes / 2), Buffer.alloc(bytes / 2)]);
+
+test.each([
+  { name: "random 10 kB values", keys: 4200, step: 3, value: () => randomBytes(10_000), leftMiB: 23 },
+  { name: "random 10 kB values, 6 MiB free", keys: 2100, step: 3, value: () => randomBytes(10_000), leftMiB: 6 },
+  { name: "20 kB values that compress", keys: 2100, step: 3, value: () => halfZeros(20_000), leftMiB: 8 },
+  { name: "1 kB values", keys: 20_000, step: 2, value: () => randomBytes(1000), leftMiB: 7 },
+  { name: "values with pages of their own", keys: 2000, step: 1, value: () => randomBytes(12_000), leftMiB: 6 },
+])("a compaction ends on a disk that cannot hold all that it rewrites: $name", async ({ leftMiB, ...load }) => {
+  const flags = [`--quota-backend-bytes=${64 * mebibyte}`];
+  const { volume, client } = await start({ mebibytes: 110, flags });
+  const revision = await overwrite(client, load);
+  volume.fill(leftMiB * mebibyte);
+  await client.kv.compact(revision, { physical: true });
+  await client.kv.put("last", "");
+  await client.maintenance.hash();
+  expect((await client.kv.get("key/", { prefix: true, countOnly: true })).count).toBe(load.keys);
+});
+
+test("a compaction without any room waits, says why, and ends once there is room", async () => {
+  let log = "";
+  const { volume, member, client } = await start({ mebibytes: 60, flags: ["--log-level=info"], onLog: (piece) => (log += piece) });
+  const revision = await overwrite(client, { keys: 900, step: 3, value: () => randomBytes(10_000) });
+  volume.fill(4.75 * mebibyte);
+  await client.kv.compact(revision);
+  await until("the warning", 60_000, async () => log.includes("the compaction waits") || undefined);
+  await client.kv.put("last", "");
+  removeFiller(member);
+  await until("the end", 60_000, async () => log.includes("finished scheduled compaction") || undefined);
+});

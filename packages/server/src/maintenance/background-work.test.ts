@@ -6,7 +6,7 @@ import { FakeClock } from "../peers/testing/fake-clock.js";
 import { BackgroundWork } from "./background-work.js";
 
 /** Batches have 100 rows, and the pause is 10 ms. */
-function setUp() {
+function setUp(parts = {}) {
   const clock = new FakeClock();
   const backend = new MemoryBackend();
   const lessor = new Lessor(backend, { ttlSecondsMin: 2 });
@@ -18,9 +18,11 @@ function setUp() {
     machine: mvcc,
     metrics: new MemberMetrics({ extensive: false }),
     quarantine: { hasFailedChecksum: false },
-    throttleDeletions: () => false,
+    deletionsAllowed: () => Number.POSITIVE_INFINITY,
+    diskFreeBytes: () => undefined,
     compactionBatchLimit: 100,
     compactionSleepMs: 10,
+    ...parts,
   });
   /** Queues a compaction that deletes so many rows. */
   const compact = (rows) => {
@@ -61,6 +63,32 @@ test("a compaction that cannot go on is tried once after each pause", async () =
   const step = vi.spyOn(mvcc, "compactionStep").mockReturnValueOnce(true).mockReturnValueOnce(true);
   await clock.advance(20);
   expect(step).toHaveBeenCalledTimes(2);
+  await clock.advance(10);
+  expect(mvcc.counts.compactions).toBe(1);
+});
+
+test("a compaction takes the batches that fit on the disk, with shorter pauses", async () => {
+  const { clock, mvcc, compact } = setUp({ deletionsAllowed: () => 20 });
+  compact(450);
+  await clock.advance(10);
+  expect(mvcc.counts.compactedRows).toBe(40);
+  await clock.advance(10);
+  expect(mvcc.counts.compactedRows).toBe(140);
+});
+
+test("a compaction that waits for room says so once a minute, and one that waits for a commit says nothing", async () => {
+  const disk = { allowed: 0, freeBytes: 1 << 30 };
+  const log = vi.fn();
+  const ports = { deletionsAllowed: () => disk.allowed, diskFreeBytes: () => disk.freeBytes, logger: { log } };
+  const { clock, mvcc, compact } = setUp(ports);
+  compact(16);
+  await clock.advance(100);
+  expect(log).not.toHaveBeenCalled();
+  disk.freeBytes = 4 << 20;
+  await clock.advance(1000);
+  expect(log.mock.calls).toEqual([["warn", expect.stringContaining("the compaction waits"), expect.anything()]]);
+  expect(mvcc.counts.compactedRows).toBe(0);
+  disk.allowed = 100;
   await clock.advance(10);
   expect(mvcc.counts.compactions).toBe(1);
 });

@@ -6,6 +6,7 @@ import type { Clock, Logger } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { memberFlow } from "../scheduler/fair-queue.js";
 import { queueOf, runSlices } from "../scheduler/slices.js";
+import { compactionFreeBytesMin } from "../storage/backend/commit-room.js";
 import { isDamage } from "../storage/checksums/damage.js";
 
 export interface BackgroundParts {
@@ -17,8 +18,9 @@ export interface BackgroundParts {
   readonly metrics: MemberMetrics;
   readonly lessor: Lessor;
   readonly quarantine: { readonly hasFailedChecksum: boolean };
-  /** Whether the next batch of a compaction has to wait for a commit. */
-  throttleDeletions(): boolean;
+  /** The most rows of a compaction's next batch; 0 when it has to wait for a commit, or for room on the disk. */
+  deletionsAllowed(): number;
+  diskFreeBytes(): number | undefined;
   /** Rows of one batch of a compaction, and the pause between batches, so that requests come in between. */
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
@@ -26,6 +28,7 @@ export interface BackgroundParts {
 
 /** How long steps of compactions may follow each other before the event loop does other work. */
 const compactionSliceMs = 2;
+const quietMs = 60_000;
 
 export class BackgroundWork {
   readonly #parts: BackgroundParts;
@@ -34,6 +37,7 @@ export class BackgroundWork {
   #compacting = false;
   /** When the compaction under way began, and the rows removed before; undefined without one. */
   #compaction: { readonly beganMs: number; readonly rowsBefore: number } | undefined;
+  #warnedAtMs = Number.NEGATIVE_INFINITY;
   #stopped = false;
 
   constructor(parts: BackgroundParts) {
@@ -72,7 +76,6 @@ export class BackgroundWork {
       // A step that met damage has left rows behind, so the compaction must not be finished. Nothing more is deleted from
       // a damaged database.
       const { quarantine, mvcc } = this.#parts;
-      if (!quarantine.hasFailedChecksum && this.#parts.throttleDeletions()) return this.compact();
       if (quarantine.hasFailedChecksum || untilDamage(() => this.#compactionSlice()) === undefined) {
         this.#compaction = undefined;
         mvcc.close();
@@ -85,21 +88,43 @@ export class BackgroundWork {
    * that catches up would otherwise queue small compactions faster than it ends them, and could fill its disk.
    */
   #compactionSlice(): boolean {
-    const { clock, compactionSleepMs, throttleDeletions } = this.#parts;
+    const { clock, compactionBatchLimit, compactionSleepMs, deletionsAllowed } = this.#parts;
     const endMs = clock.now() + compactionSliceMs;
-    let next = this.#compactionStep();
-    while (next === "step" && clock.now() < endMs && !throttleDeletions()) next = this.#compactionStep();
-    if (next !== "nothing") this.#compactAfter(next === "step" ? 0 : compactionSleepMs);
-    return next !== "nothing";
+    for (;;) {
+      const rows = Math.min(compactionBatchLimit, deletionsAllowed());
+      if (rows === 0) {
+        this.#warnOfFullDisk();
+        this.#compactAfter(compactionSleepMs);
+        return true;
+      }
+      const next = this.#compactionStep(rows);
+      if (next === "nothing") return false;
+      if (next === "step" && clock.now() < endMs) continue;
+      // A smaller batch gets a shorter pause, so that as many rows go in a second.
+      this.#compactAfter(next === "step" ? 0 : Math.ceil((compactionSleepMs * rows) / compactionBatchLimit));
+      return true;
+    }
+  }
+
+  #warnOfFullDisk(): void {
+    const { clock, logger, diskFreeBytes } = this.#parts;
+    const freeBytes = diskFreeBytes() ?? Number.POSITIVE_INFINITY;
+    if (freeBytes >= compactionFreeBytesMin || clock.now() - this.#warnedAtMs < quietMs) return;
+    this.#warnedAtMs = clock.now();
+    logger.log("warn", "the disk is nearly full: the compaction waits until there is room to rewrite blocks", {
+      "free-disk-bytes": freeBytes,
+      "needed-bytes": compactionFreeBytesMin,
+      advice: "free some space on the disk of the data directory, but delete nothing below member/",
+    });
   }
 
   /** Returns what follows the step. */
-  #compactionStep(): "step" | "pause" | "nothing" {
-    const { clock, machine, mvcc, metrics, compactionBatchLimit } = this.#parts;
+  #compactionStep(rowsMax: number): "step" | "pause" | "nothing" {
+    const { clock, machine, mvcc, metrics } = this.#parts;
     const { nextCompactionStep, counts } = mvcc;
     const { compactions } = counts;
     const startedAt = clock.now();
-    const isMoreLeft = machine.compactionStep(compactionBatchLimit);
+    const isMoreLeft = machine.compactionStep(rowsMax);
     const endedAt = clock.now();
     const pauses = nextCompactionStep === "index" ? metrics.indexCompactionPauseMs : metrics.dbCompactionPauseMs;
     pauses.observe(endedAt - startedAt);

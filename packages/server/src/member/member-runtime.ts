@@ -93,7 +93,8 @@ export class MemberRuntime {
       ...parts.settings,
       watchHub: this.watchHub,
       quarantine: this.quarantine,
-      throttleDeletions: () => this.database.backend.throttleDeletions(),
+      deletionsAllowed: () => this.database.backend.deletionsAllowed(),
+      diskFreeBytes: () => this.database.database.diskFreeBytes(),
     });
     this.slow = makeSlowRequests(parts, (index) => this.consensus.stagesOf(index));
     this.consensus = new Consensus(parts, this.#consensusPorts());

@@ -14,7 +14,7 @@ import { blocksTable } from "../storage/blocks/root.js";
 import { scrubBlocks } from "../storage/blocks/scrub.js";
 import { writeBlocks } from "../storage/blocks/tree-writer.js";
 import type { WorkerData, WorkerRequest, WorkerResponse, WorkerResults } from "./commit-worker.js";
-import { checkSpace, commitBatch, SpaceShortage, type TableStats } from "./lmdb-commit.js";
+import { checkSpace, commitBatch, diskFreeBytes, SpaceShortage, type TableStats } from "./lmdb-commit.js";
 import { LmdbPreloader } from "./lmdb-preloader.js";
 import { nodeCodec } from "./lz4.js";
 
@@ -80,9 +80,9 @@ function commit({
   const written =
     before === undefined
       ? { batch, root: undefined }
-      : writeBlocks(source, before, batch, { output, isStaged, removal });
+      : writeBlocks(source, before, batch, { output, isStaged, removal, freeBytes: diskFreeBytes(directory) });
   const encodeMs = performance.now() - beganMs;
-  checkSpace(written.batch, lmdb.root, { directory, freeMin });
+  checkSpace(written.batch, lmdb, { directory, freeMin });
   const { changeMs, writeMs } = commitBatch(written.batch, lmdb);
   output.release();
   const stats = lmdb.tables.map((table) => table.getStats() as TableStats);

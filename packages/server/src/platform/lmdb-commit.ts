@@ -16,6 +16,10 @@ export interface TableStats {
   readonly free: Omit<TableStats, "root" | "free" | "lastPageNumber">;
 }
 
+interface HasStats {
+  getStats(): unknown;
+}
+
 /** Thrown by `checkSpace`. */
 export class SpaceShortage extends Error {}
 
@@ -23,14 +27,14 @@ export class SpaceShortage extends Error {}
  * lmdb-js may abort the process when a full disk refuses a page, so a commit that might not fit is not begun. A small
  * row takes twice its bytes at most, in pages half full, and a large one has pages of its own, of which only the last is
  * not full. Besides, each operation changes a page that is there already, which is written elsewhere, and for all of
- * them together those are the whole file at most.
+ * them together those are the branch and leaf pages of the tables at most.
  */
 export function checkSpace(
   batch: Batch,
-  root: { getStats(): unknown },
+  { root, tables }: { readonly root: HasStats; readonly tables: readonly HasStats[] },
   { directory, freeMin }: { readonly directory: string; readonly freeMin: number },
 ): void {
-  const { lastPageNumber, pageSize } = root.getStats() as TableStats;
+  const { pageSize } = root.getStats() as TableStats;
   let bytes = 0;
   let operations = 0;
   for (const block of batch) {
@@ -41,9 +45,13 @@ export function checkSpace(
       at += size;
     }
   }
-  const needed = bytes + Math.min(operations * pageSize, (lastPageNumber + 1) * pageSize) + freeMin;
   const free = diskFreeBytes(directory);
-  if (free !== undefined && free < needed) throw new SpaceShortage(`${free} bytes are free of ${needed}`);
+  if (free === undefined || free >= bytes + operations * pageSize + freeMin) return;
+  const treePages = tables
+    .map((table) => table.getStats() as TableStats)
+    .reduce((sum, { treeBranchPageCount, treeLeafPageCount }) => sum + treeBranchPageCount + treeLeafPageCount, 0);
+  const needed = bytes + Math.min(operations, treePages) * pageSize + freeMin;
+  if (free < needed) throw new SpaceShortage(`${free} bytes are free of ${needed}`);
 }
 
 /** For this user; undefined where the file system does not report it. */

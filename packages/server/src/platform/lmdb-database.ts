@@ -26,6 +26,7 @@ import {
 } from "../database.js";
 import { deletionFlag, operationHeaderBytes } from "../storage/backend/batch.js";
 import { BufferPool } from "../storage/backend/buffer-pool.js";
+import { freeBytesMin } from "../storage/backend/commit-room.js";
 import type { Prefetcher } from "../storage/blocks/block-fetcher.js";
 import type { BlockCommitOptions, BlockMap } from "../storage/blocks/block-map.js";
 import { int32At, uint16At } from "../storage/blocks/fields.js";
@@ -46,10 +47,6 @@ import { TruncationGuard } from "./truncation-guard.js";
 /** lmdb-js's limit for 4 KiB pages. */
 const keySizeMax = 1978;
 const maxDbs = 16;
-/**
- * For what the estimate of a commit does not know: branch pages, the list of free ones, what others write meanwhile.
- */
-const freeBytesMin = 4 << 20;
 /** Buffers that go to the worker and come back, and how many are kept. */
 const pooledBytes = 1 << 20;
 const pooledCountMax = 8;
@@ -394,8 +391,9 @@ class LmdbDatabase implements RawLmdb {
 
   #commitInLoop(batch: Batch): Committed {
     try {
-      checkSpace(batch, this.#root, { directory: this.#directory, freeMin: this.#limits.freeMin });
-      const took = commitBatch(batch, { root: this.#root, tables: this.#tables });
+      const lmdb = { root: this.#root, tables: this.#tables };
+      checkSpace(batch, lmdb, { directory: this.#directory, freeMin: this.#limits.freeMin });
+      const took = commitBatch(batch, lmdb);
       this.#guard.checkNow();
       const now = performance.now();
       const isGreedy = took.changeMs + took.writeMs > loopShareMax * (now - this.#committedAtMs);

@@ -25,7 +25,7 @@ import { isTombstoneKey, readMain, readSub, writeRevisionKey } from "@etcd-ts/st
 import { type Database, type DatabaseSize, type PinnedDatabase, tableNames } from "../../database.js";
 import type { Clock, Digest, Timer } from "../../env.js";
 import { readUint64, writeUint64 } from "../../uint64.js";
-import { DeletionLimit } from "./deletion-limit.js";
+import { DeletionLimit, deletionsThatFit } from "./deletion-limit.js";
 import { Generation, makePools } from "./generation.js";
 import { LongRows } from "./long-rows.js";
 import { RecordMerge } from "./record-merge.js";
@@ -164,8 +164,18 @@ export class BufferedBackend implements Backend {
 
   /** To be called before more records are deleted; true when that should wait. Other writes are not held back. */
   throttleDeletions(): boolean {
-    if (this.#deletions.isReached(this.#current)) this.#startCommit();
-    return this.#deletions.isReached(this.#current);
+    return this.deletionsAllowed() === 0;
+  }
+
+  /** @internal As `throttleDeletions`, but returns how many records may be deleted now. It is infinite on a disk with room. */
+  deletionsAllowed(): number {
+    const { format } = this.#database;
+    const { sizeBytes, fileBytes = sizeBytes } = this.#size;
+    const space = { format, fileBytes, freeBytes: this.#database.diskFreeBytes() };
+    const allowed = (): number =>
+      this.#deletions.isReached(this.#current) ? 0 : deletionsThatFit(this.#current, space);
+    if (allowed() === 0 && this.#current.deletedRecords > 0) this.#startCommit();
+    return allowed();
   }
 
   /** Resolves when `isCongested` is false, or a commit failed. */

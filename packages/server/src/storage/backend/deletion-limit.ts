@@ -2,12 +2,19 @@
  * How many deleted records one commit may take. Each can make it read a block from the disk and rewrite that, and writers
  * wait when a commit takes so long that the buffer behind it fills. The cost varies a thousandfold with the size of the
  * rows and with the page cache, so each compaction begins with few, and the limit follows what its commits took.
+ * On a disk that is nearly full, what is rewritten must also fit.
  */
 
+import type { DataFormat } from "../../database.js";
+import { compactionFreeBytesMin, roomForDeletions } from "./commit-room.js";
 import type { Generation } from "./generation.js";
 
-/** What a deleted record counts towards the bytes of a commit: 1/32 of the largest block that it can cause to be rewritten. */
-const deletionBytes = 2048;
+/** The largest block that a deleted record can cause to be rewritten. */
+const rewrittenBytesMax = 64 << 10;
+/** What a deleted record counts towards the bytes of a commit. */
+const deletionBytes = rewrittenBytesMax / 32;
+/** In format 1 each deletion can change a page. */
+const pageBytes = 4096;
 const firstLimit = 500;
 const commitMsTarget = 250;
 const growthMax = 4;
@@ -28,4 +35,26 @@ export class DeletionLimit {
   committed(deletedRecords: number, tookMs: number): void {
     this.#limit = Math.max(firstLimit, deletedRecords * Math.min(growthMax, commitMsTarget / tookMs));
   }
+}
+
+interface DatabaseSpace {
+  readonly format: DataFormat | undefined;
+  readonly fileBytes: number;
+  readonly freeBytes: number | undefined;
+}
+
+/**
+ * How many more records the generation may delete, as far as the disk goes. In format 2 a compaction may still keep up with
+ * the writers, whose old rows would otherwise fill the disk: the commit then rewrites only the blocks that fit.
+ */
+export function deletionsThatFit(
+  { deletedRecords, operations, size }: Pick<Generation, "deletedRecords" | "operations" | "size">,
+  { format, fileBytes, freeBytes }: DatabaseSpace,
+): number {
+  if (freeBytes !== undefined && freeBytes < compactionFreeBytesMin) return 0;
+  const roomBytes = roomForDeletions(freeBytes, size);
+  if (roomBytes >= fileBytes) return Number.POSITIVE_INFINITY;
+  const limit =
+    format === 1 ? roomBytes / pageBytes : Math.max(roomBytes / rewrittenBytesMax, 2 * (operations - deletedRecords));
+  return Math.max(0, Math.max(1, Math.floor(limit)) - deletedRecords);
 }

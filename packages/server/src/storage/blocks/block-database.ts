@@ -314,6 +314,7 @@ export class BlockDatabase implements RowStore, DatabaseIntegrity {
     const { batch, root } = writeBlocks(this.#source, this.#latestRoot, rows, {
       ...options,
       limits: this.#options.limits,
+      freeBytes: this.diskFreeBytes(),
     });
     return { ...(await this.#store.commit(batch)), root };
   }

@@ -5,7 +5,8 @@
 
 import { assert, emptyBytes } from "@etcd-ts/api";
 import type { Batch } from "../../database.js";
-import { BatchWriter } from "../backend/batch.js";
+import { BatchWriter, batchSize } from "../backend/batch.js";
+import { roomForDeletions } from "../backend/commit-room.js";
 import { TableDigest } from "../checksums/table-digest.js";
 import { Block } from "./block.js";
 import { type BlockSource, readBlock } from "./block-source.js";
@@ -28,7 +29,12 @@ export interface WriteOptions {
   readonly isStaged?: boolean;
   /** By default every replaced block is removed at once. */
   readonly removal?: Removal | undefined;
+  /** Of the disk. When they run short, sparse leaves are not rewritten, and small ones are not merged. */
+  readonly freeBytes?: number | undefined;
 }
+
+/** What the check before a commit counts for a block besides its bytes, with the removal of the one that it replaces. */
+const blockOverheadBytes = 16 << 10;
 
 /** `source` must read the state that `root` names. Throws `BlockDamage` when a block that is needed is damaged. */
 export function writeBlocks(
@@ -40,6 +46,7 @@ export function writeBlocks(
     limits = blockLimits,
     isStaged = false,
     removal = { keptBelowId: 0, expired: [] },
+    freeBytes,
   }: WriteOptions = {},
 ): WrittenBlocks {
   let { nextId } = before;
@@ -49,11 +56,13 @@ export function writeBlocks(
   };
   const replaced = [...(before.replaced ?? [])];
   const remove = ({ id }: Reference, { bytes }: Block): void => void replaced.push({ id, bytes: bytes.length });
+  const roomBytes = roomForDeletions(freeBytes, batchSize(batch));
+  const hasRoom = (): boolean => output.size + output.operations * blockOverheadBytes < roomBytes;
   const trees = [...before.trees];
   for (const [table, changes] of Changes.of(batch)) {
     while (trees.length <= table) trees.push(undefined);
     const builder = new TreeBuilder(source.codec, limits, store);
-    trees[table] = new TreeUpdate({ source, table, changes, builder, limits, remove }).run(trees[table]);
+    trees[table] = new TreeUpdate({ source, table, changes, builder, limits, remove, hasRoom }).run(trees[table]);
   }
   assertUnnamed(trees, [...replaced.map(({ id }) => id), ...removal.expired.flatMap(({ blockIds }) => blockIds)]);
   const peakBytes = Math.max(before.peakBytes, dataBytes(trees));
@@ -77,6 +86,8 @@ interface UpdateParts {
   readonly builder: TreeBuilder;
   readonly limits: BlockLimits;
   remove(reference: Reference, stored: Block): void;
+  /** Whether the commit may still write blocks that only save space. */
+  hasRoom(): boolean;
 }
 
 /** A leaf is rewritten when this part of its rows or bytes is deleted. Until then its reference lists the rows. */
@@ -137,7 +148,7 @@ class TreeUpdate {
   }
 
   #updateBranch(reference: Reference, height: number, lo: number, hi: number): void {
-    const { source, table, changes, builder, remove } = this.#parts;
+    const { source, table, changes, builder, remove, hasRoom } = this.#parts;
     const branch = this.#decode(readBlock(source, table, reference));
     assert(branch.isBranch, "all blocks above the leaves are branches");
     remove(reference, branch);
@@ -152,7 +163,7 @@ class TreeUpdate {
       const isMerged =
         builder.canAbsorb(child.reference, height - 1, this.#lastLeaf) ||
         (nextEnd > end && builder.isSmall(child.reference, height - 1, this.#lastLeaf));
-      if (end > start || isMerged) this.#update(child, height - 1, start, end);
+      if (end > start || (isMerged && hasRoom())) this.#update(child, height - 1, start, end);
       else builder.addSubtree(child, height - 1);
       start = end;
       end = nextEnd;
@@ -160,7 +171,7 @@ class TreeUpdate {
   }
 
   #updateLeaf({ key, reference }: Subtree, lo: number, hi: number): void {
-    const { source, table, builder, remove } = this.#parts;
+    const { source, table, builder, remove, hasRoom } = this.#parts;
     const stored = readBlock(source, table, reference);
     assert(!stored.isBranch, "all leaves are at the same depth");
     this.#expectRemoved(stored, reference, lo, hi);
@@ -170,7 +181,8 @@ class TreeUpdate {
       return this.#addChanges(lo, hi);
     }
     const marked = hi > lo ? this.#markDeleted(stored, reference, lo, hi) : undefined;
-    if (marked !== undefined && !isSparse(stored, marked)) return builder.addSubtree({ key, reference: marked }, 1);
+    const isKept = marked !== undefined && (!isSparse(stored, marked) || (marked.rows > 0 && !hasRoom()));
+    if (isKept) return builder.addSubtree({ key, reference: marked }, 1);
     remove(reference, stored);
     if (marked?.rows !== 0) this.#mergeLeaf(this.#decode(stored), reference, lo, hi);
   }
