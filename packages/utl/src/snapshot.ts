@@ -22,6 +22,7 @@ import {
   recordedDamage,
   restoreSnapshot,
   saveImage,
+  Wal,
   withStoppedMember,
   writeRestoredHistory,
 } from "@etcd-ts/server/internal";
@@ -149,7 +150,7 @@ async function checkRestored(env: ToolEnv, config: MemberConfig, file: string): 
     await checkStoppedMember(env, { config });
   } catch (error) {
     await env.disk.remove(`${config.dataDir}/member`);
-    if (config.walDir !== undefined) await env.disk.remove(config.walDir);
+    if (config.walDir !== undefined) await Wal.remove(env.disk, config.walDir);
     throw new Error(`a member cannot start on the data in ${file}: ${isDamage(error) ? error.finding : textOf(error)}`);
   }
 }

@@ -92,7 +92,6 @@ async function restoreUnderLock(env: Env, config: MemberConfig): Promise<void> {
             `history ${history.id}; all founders must be empty and have the same settings, and the old cluster must be stopped`,
         );
       }
-      if (walDir !== undefined && (await disk.list(walDir)).length === 0) await disk.remove(walDir);
       await restoreSnapshot(env, {
         ...{ ...founders, initialClusterToken: token, dataDir: `${staging}/data`, walDir },
         ...{ file: backups.store.location, point, skipHashCheck: false, bumpRevision, markCompacted: true },

@@ -95,12 +95,12 @@ export class NodeDisk implements Disk {
     }
   }
 
-  /** An existing parent may be unreadable. Its creator is responsible for syncing its directory entry. */
+  /** An existing parent may be unreadable, or on a read-only file system. Its creator is responsible for syncing its directory entry. */
   async #syncParent(path: string, { mustSync }: { readonly mustSync: boolean }): Promise<void> {
     try {
       await this.syncDirectory(path);
     } catch (error) {
-      if (mustSync || !(error instanceof DiskError && error.code === "EACCES")) throw error;
+      if (mustSync || !(error instanceof DiskError && ["EACCES", "EINVAL", "EROFS"].includes(error.code))) throw error;
     }
   }
 

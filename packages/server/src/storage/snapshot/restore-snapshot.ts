@@ -29,6 +29,7 @@ import { BatchWriter } from "../backend/batch.js";
 import { nextDatabase, switchDatabase } from "../backend/directory.js";
 import { writeOwner } from "../backend/owner.js";
 import { restoredSource, unconfirmedRecord, writeDataRecord } from "../data-record.js";
+import { isFreeForLog } from "../wal/first-segment.js";
 import { newLogMetadata } from "../wal/metadata.js";
 import { Wal } from "../wal/wal.js";
 import { importImage, importRows } from "./import-image.js";
@@ -87,8 +88,8 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
   if ((await disk.list(dataDir)).length > 0) {
     throw new BootstrapError(`data-dir ${JSON.stringify(dataDir)} not empty or could not be read`);
   }
-  if (options.walDir !== undefined && (await disk.exists(options.walDir))) {
-    throw new BootstrapError(`wal-dir ${JSON.stringify(options.walDir)} exists`);
+  if (options.walDir !== undefined && !(await isFreeForLog(disk, options.walDir))) {
+    throw new BootstrapError(`wal-dir ${JSON.stringify(options.walDir)} exists and is not empty`);
   }
   const source = await openSource(env, options, cluster);
   const { bumpRevision = options.bumpRevision } = source;
@@ -112,7 +113,7 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
       return { revision, bumpRevision, backup: source.backup };
     } catch (error) {
       await disk.remove(member);
-      if (options.walDir !== undefined) await disk.remove(options.walDir);
+      if (options.walDir !== undefined) await Wal.remove(disk, options.walDir);
       throw error;
     }
   } finally {

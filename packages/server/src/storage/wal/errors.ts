@@ -21,7 +21,7 @@ export class WalError extends Error {
  * - `locked`: another process has the log open.
  * - `removed`: a segment was deleted, moved or replaced while the log was open.
  * - `truncated`: a segment became shorter while the log was open.
- * - `exists`: a log is already there.
+ * - `exists`: a log is already there, or files of another program.
  */
 export type WalErrorCode =
   | "corrupt"

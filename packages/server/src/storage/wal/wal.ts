@@ -26,6 +26,7 @@ import {
 } from "@etcd-ts/raft";
 import type { Disk, DiskLock, Env, FileState } from "../../env.js";
 import { WalError } from "./errors.js";
+import { writeFirstSegment } from "./first-segment.js";
 import { Framer } from "./framer.js";
 import { WalHistory } from "./history.js";
 import { assertConsecutive, assertMayFollow } from "./invariants.js";
@@ -156,9 +157,10 @@ export class Wal {
     return (await listSegments(disk, directory)).length > 0;
   }
 
-  /** Removes a log that is not open and on which no message to a peer or a client has relied. */
+  /** Removes a log that is not open and on which no message to a peer or a client has relied. The directory stays. */
   static async remove(disk: Disk, directory: string): Promise<void> {
-    // `create` needs an empty directory. The segments go last, so that the next start repeats an interrupted removal.
+    if (!(await disk.exists(directory))) return;
+    // The segments go last, so that the next start repeats an interrupted removal.
     for (const name of await disk.list(directory)) {
       if (isPreallocatedName(name) || name.endsWith(".wal.broken")) await disk.remove(joinPath(directory, name));
     }
@@ -166,17 +168,9 @@ export class Wal {
     await disk.syncDirectory(directory);
   }
 
-  /**
-   * Creates a log with nothing in it but `metadata`. It is built beside the directory and renamed, so that a crash
-   * leaves either a whole one or none.
-   */
+  /** Creates a log with nothing in it but `metadata`. A crash leaves either a whole one or none. */
   static async create(env: WalEnv, directory: string, metadata: Uint8Array, options: WalOptions = {}): Promise<Wal> {
     const { disk, digest } = env;
-    if (await Wal.exists(disk, directory)) throw new WalError("exists", "there is a log already", directory);
-    const target = directory.replace(/\/+$/, "");
-    const building = `${target}.tmp`;
-    await disk.remove(building);
-    await disk.makeDirectory(building);
     const framer = new Framer(digest, 0);
     framer.checksum();
     framer.metadata(metadata);
@@ -184,12 +178,7 @@ export class Wal {
     framer.checksum();
     const name: SegmentName = { name: segmentName(0, 0), sequence: 0, index: 0 };
     const offset = framer.size;
-    const first = await disk.open(joinPath(building, name.name), "write");
-    await first.writeAndSync(0, framer.take()).finally(() => first.close());
-    await disk.syncDirectory(building);
-    await disk.rename(building, target);
-    await disk.syncDirectory(parentOf(target));
-
+    await writeFirstSegment(disk, directory, name.name, framer.take());
     const lock = await lockSegment(disk, directory, name);
     const file = await disk.open(joinPath(directory, name.name), "write");
     return new Wal({
@@ -226,10 +215,10 @@ export class Wal {
       for (const name of await disk.list(directory)) {
         if (isPreallocatedName(name)) await disk.remove(joinPath(directory, name));
       }
-      // A process that was killed may have renamed a segment, or the whole log, and not synced the directory.
+      // A process that was killed may have renamed a segment, or made the directory, and not synced its name.
       await disk.syncDirectory(directory);
-      await disk.syncDirectory(parentOf(directory));
-      if (end.torn) await keepBroken(env, path, end.offset);
+      await disk.makeDirectory(directory);
+      if (end.torn) await keepBroken(env, directory, path, end.offset);
       const written = await rewriteTail(env, directory, contents);
       const file = await disk.open(path, "write");
       const lastLock = locks.pop();
@@ -588,7 +577,7 @@ async function lockSegment(disk: Disk, directory: string, segment: SegmentName):
 }
 
 /** Copies a segment with a torn end before it is cut. */
-async function keepBroken(env: WalEnv, path: string, offset: number): Promise<void> {
+async function keepBroken(env: WalEnv, directory: string, path: string, offset: number): Promise<void> {
   env.logger.log("warn", "repairing the torn end of the log", { path, offset });
   const bytes = await env.disk.readFile(path);
   if (bytes === undefined) return;
@@ -599,7 +588,7 @@ async function keepBroken(env: WalEnv, path: string, offset: number): Promise<vo
   } finally {
     await copy.close();
   }
-  await env.disk.syncDirectory(parentOf(path));
+  await env.disk.syncDirectory(directory);
 }
 
 /**
@@ -623,9 +612,4 @@ async function rewriteTail(env: WalEnv, directory: string, contents: LogContents
   } finally {
     await file.close();
   }
-}
-
-function parentOf(path: string): string {
-  const end = path.lastIndexOf("/");
-  return end < 0 ? "." : end === 0 ? "/" : path.slice(0, end);
 }

@@ -1,0 +1,55 @@
+/**
+ * Puts the first segment into a log's directory. Only names inside the directory change, because the directory itself may
+ * be a mount point or a symbolic link, or have a parent that cannot be written.
+ */
+
+import type { Disk } from "../../env.js";
+import { WalError } from "./errors.js";
+import { listSegments } from "./log-reader.js";
+import { isPreallocatedName, joinPath } from "./names.js";
+
+/** What a file system, a removed log, or a log that was set aside leaves in a directory. */
+const leftovers = /^(\.|lost\+found$|set-aside(\.tmp)?$)|\.wal\.broken$/;
+
+/** Whether the directory is missing, or holds neither a log nor files of other programs. */
+export async function isFreeForLog(disk: Disk, directory: string): Promise<boolean> {
+  return (await disk.list(directory)).every((name) => isPreallocatedName(name) || leftovers.test(name));
+}
+
+/** The segment gets its name when it is durable, so a crash leaves either a whole log or none. */
+export async function writeFirstSegment(
+  disk: Disk,
+  directory: string,
+  name: string,
+  bytes: readonly Uint8Array[],
+): Promise<void> {
+  await refuseUsed(disk, directory);
+  await disk.makeDirectory(directory);
+  const building = joinPath(directory, "0.tmp");
+  const lock = await disk.lock(building);
+  if (lock === undefined) throw new WalError("locked", "another process is creating a log", directory);
+  try {
+    // Another process may have finished before the lock was taken.
+    await refuseUsed(disk, directory);
+    const file = await disk.open(building, "write");
+    try {
+      await file.truncate(0);
+      await file.writeAndSync(0, bytes);
+    } finally {
+      await file.close();
+    }
+    await disk.rename(building, joinPath(directory, name));
+  } finally {
+    await lock.release();
+  }
+  await disk.syncDirectory(directory);
+}
+
+async function refuseUsed(disk: Disk, directory: string): Promise<void> {
+  if (await isFreeForLog(disk, directory)) return;
+  if ((await listSegments(disk, directory)).length > 0)
+    throw new WalError("exists", "there is a log already", directory);
+  const subdirectory = joinPath(directory.replace(/\/+$/, ""), "wal");
+  const reason = `the log needs a directory without other files; use a new one, such as --wal-dir=${subdirectory}`;
+  throw new WalError("exists", reason, directory);
+}
