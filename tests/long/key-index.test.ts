@@ -1,9 +1,10 @@
 /** The key index of a whole member: its quota in memory, and its checkpoint across restarts. */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { Cluster, until } from "../../harness/cluster/cluster.js";
+import { etcdutl } from "../../harness/tools.js";
 
 test("a member at its memory quota refuses growth, restarts from its checkpoint, and recovers", async () => {
   const cluster = await Cluster.start({
@@ -51,4 +52,30 @@ test("a member at its memory quota refuses growth, restarts from its checkpoint,
   } finally {
     await cluster.close();
   }
+});
+
+test("after an offline defragmentation only the WAL has the name of a compacted key", async () => {
+  const cluster = await Cluster.start({ kinds: ["ours"] });
+  onTestFinished(() => cluster.close());
+  const { client, process } = cluster.members[0];
+  const { dataDirectory } = process;
+  const secret = "Zq7-a-compacted-name";
+  const filesWithSecret = () =>
+    readdirSync(`${dataDirectory}/member`, { recursive: true, withFileTypes: true })
+      .filter((file) => file.isFile() && readFileSync(join(file.parentPath, file.name)).includes(secret))
+      .map(({ name }) => name.replace(/.*\.wal$/, "wal"));
+  await client.kv.put(secret, "v");
+  for (let round = 0; round < 170; round++) {
+    const put = (at) => ({ request: { kind: "requestPut", value: { key: Buffer.from(`${round}/${at}`) } } });
+    await client.kv.txn({ success: Array.from({ length: 128 }, (_, at) => put(at)) });
+  }
+  await until("a checkpoint", 120_000, async () => existsSync(`${dataDirectory}/member/index/keys`) || undefined);
+  await client.kv.delete(secret);
+  await client.kv.compact((await client.kv.put("later", "v")).header.revision, { physical: true });
+  await process.stop();
+  expect(filesWithSecret()).toContain("keys");
+  expect(etcdutl("defrag", "--data-dir", dataDirectory).status).toBe(0);
+  expect(filesWithSecret()).toEqual(["wal"]);
+  await process.boot();
+  expect((await client.kv.get("", { prefix: true, countOnly: true })).count).toBe(170 * 128 + 1);
 });

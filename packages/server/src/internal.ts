@@ -102,6 +102,7 @@ export { currentDatabase, nextDatabase, removeStrays, switchDatabase } from "./s
 export { LiveDatabase } from "./storage/backend/live-database.js";
 export { openBlocks } from "./storage/blocks/block-database.js";
 export type { Prefetcher } from "./storage/blocks/block-fetcher.js";
+export { checkpointDirectory } from "./storage/checkpoint/checkpoint-files.js";
 export { openChecked } from "./storage/checksums/checked-database.js";
 export { isDamage } from "./storage/checksums/damage.js";
 export { acceptRecordedDamage, recordedDamage } from "./storage/data-record.js";

@@ -6,6 +6,7 @@
 import { ImageFile } from "@etcd-ts/bbolt";
 import type { Database, DiskLock, MemberConfig } from "@etcd-ts/server/internal";
 import {
+  checkpointDirectory,
   checkStoppedMember,
   checkUnused,
   configFromFlags,
@@ -75,6 +76,9 @@ export class DataDirectory {
         // Only a member migrates, since it can compare its data with its peers first.
         await defragmentation.run(live, live.format);
         await defragmentation.stop();
+        // It was made for the former database, and has the names of compacted keys.
+        await this.#env.disk.remove(checkpointDirectory(this.#member));
+        await this.#env.disk.syncDirectory(this.#member);
       } finally {
         await live.close();
       }
