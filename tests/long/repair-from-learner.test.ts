@@ -1,6 +1,6 @@
 /** The only voter has lost its database, and a learner has the only other copy. */
 
-import { rmSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster, until } from "../../harness/cluster/cluster.js";
 import { databaseFile } from "../../harness/damage.js";
@@ -27,4 +27,5 @@ test("the only voter catches up a learner that is behind its last snapshot recor
     const { kvs } = await client.kv.get("", { prefix: true, serializable: true });
     expect(kvs).toMatchObject([{ version: 1 }, { version: 51 }]);
   }
+  expect(readFileSync(voter.process.logFile, "utf8")).not.toContain("is unpromotable");
 });

@@ -358,7 +358,8 @@ export class Raft {
     if (this.state === RaftState.leader) {
       this.logger.debug(`${this.name} ignoring MsgHup because already leader`);
     } else if (!this.promotable()) {
-      this.logger.warning(`${this.name} is unpromotable and can not campaign`);
+      // A node that avoids leadership may be asked at every tick, and its owner has already said why.
+      this.logger[this.avoidsLeadership ? "debug" : "warning"](`${this.name} is unpromotable and can not campaign`);
     } else if (this.#hasUnappliedConfChange()) {
       this.logger.warning(
         `${this.name} cannot campaign at term ${this.term} since there are still pending configuration changes to apply`,
