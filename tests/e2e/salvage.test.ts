@@ -8,7 +8,7 @@ import { Cluster } from "../../harness/cluster/cluster.js";
 import { flipBitIn } from "../../harness/damage.js";
 import { etcdutl, fingerprint, flipBitsAt, startFromSnapshot } from "../../harness/tools.js";
 
-test("damage that would keep the member from starting is not accepted, and a salvage gets the rest", async () => {
+test("damage that would keep the member from starting is not accepted, and a salvage finds the rows in the log", async () => {
   const output = mkdtempSync(`${tmpdir()}/etcd-salvage-`);
   onTestFinished(() => rmSync(output, { recursive: true }));
   const cluster = await Cluster.start({ kinds: ["ours"] });
@@ -35,7 +35,10 @@ test("damage that would keep the member from starting is not accepted, and a sal
   expect(etcdutl("salvage", inside, ...directory).output).toContain("which salvage must not change");
   expect(existsSync(inside)).toBe(false);
   const salvage = etcdutl("salvage", file, ...directory);
-  expect(salvage).toEqual({ status: 0, output: expect.stringContaining('lost: key "large": the row of revision 5.0') });
+  expect(salvage).toEqual({
+    status: 0,
+    output: expect.stringMatching(/revision 5.0, from the log of.*Nothing is lost/s),
+  });
   expect(fingerprint(process.dataDirectory)).toEqual(before);
   expect(readdirSync(output)).toEqual(["salvaged.db"]);
 
@@ -49,6 +52,7 @@ test("damage that would keep the member from starting is not accepted, and a sal
   const { kvs, header } = await kv.get("", { prefix: true });
   expect(kvs.map(({ key, value, version }) => `${Buffer.from(key)}=${Buffer.from(value)} ${version}`)).toEqual([
     "key=current 2",
+    `large=${large} 2`,
   ]);
   expect(header.revision).toBeGreaterThan(1_000_000_000);
   await expect(kv.get("key", { revision: 3 })).rejects.toThrow("compacted");

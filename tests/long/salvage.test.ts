@@ -60,7 +60,7 @@ test("a row that has the name of another key is never served", async () => {
   await expect(client.maintenance.hashKv()).rejects.toMatchObject(dataLoss);
   await process.stop();
 
-  const { output } = etcdutl("salvage", file, ...directory);
+  const { output } = etcdutl("salvage", file, ...directory, "--wal-dir", scratch());
   expect(output).toContain('lost: key "name-a"');
   expect(output).not.toContain("uncertain: ");
   rmSync(`${dataDirectory}/member/index`, { recursive: true });
@@ -90,7 +90,11 @@ test("the checkpoint of a large database tells exactly which keys a lost block h
   writeFileSync(path, bytes);
 
   const file = `${scratch()}/salvaged.db`;
-  const { output } = etcdutl("salvage", file, "--data-dir", dataDirectory);
+  expect(etcdutl("salvage", `${file}.whole`, "--data-dir", dataDirectory).output).toMatch(
+    /21501 keys.*Nothing is lost/s,
+  );
+  // Without the log, the rows cannot be made again.
+  const { output } = etcdutl("salvage", file, "--data-dir", dataDirectory, "--wal-dir", scratch());
   expect(output).toContain('lost: key "replaced"');
   expect(output).not.toContain("uncertain: ");
   const restored = await startFromSnapshot(file);

@@ -1,6 +1,7 @@
 /** Settles on the database that the snapshot is built from, and reads it with the help of all others. */
 
 import { compareDatabases } from "./agreement.js";
+import { rowsOfAppliedLog } from "./applied-log.js";
 import { caughtUp } from "./caught-up.js";
 import type { Report, SalvageFinding } from "./findings.js";
 import type { NamedRows } from "./mended-rows.js";
@@ -21,11 +22,11 @@ export interface Base {
 export async function chooseBase(env: SalvageEnv, plan: Plan, scratchDirectory: string, report: Report): Promise<Base> {
   const { best } = plan;
   const agreeing = agreeingWith(best, plan.others, report);
-  let base = await surveyFrom(env, best, plan, scratchDirectory);
+  let base = await surveyFrom(env, best, plan, scratchDirectory, report);
   for (const start of agreeing) {
     if (!base.surveyed.rows.hasLosses || best.end === undefined) break;
     if (start.end !== best.end || start.tables.isUnverified) continue;
-    const other = await surveyFrom(env, start, plan, scratchDirectory);
+    const other = await surveyFrom(env, start, plan, scratchDirectory, report);
     if (losesLess(other, base)) base = other;
   }
   const { start, surveyed, findings } = base;
@@ -63,8 +64,14 @@ function agreeingWith(start: Start, others: readonly Start[], report: Report): r
   });
 }
 
-/** Applies the log to the databases that are behind only if their rows are not enough. */
-async function surveyFrom(env: SalvageEnv, start: Start, plan: Plan, scratchDirectory: string): Promise<Base> {
+/** Turns to the logs only if the rows of the databases are not enough. */
+async function surveyFrom(
+  env: SalvageEnv,
+  start: Start,
+  plan: Plan,
+  scratchDirectory: string,
+  report: Report,
+): Promise<Base> {
   const all = [plan.best, ...plan.others];
   const without = (one: Start): NamedRows[] => all.filter((other) => other !== one).map(({ source }) => source);
   const others = without(start);
@@ -81,9 +88,19 @@ async function surveyFrom(env: SalvageEnv, start: Start, plan: Plan, scratchDire
     if (entries === undefined) continue;
     const directory = `${scratchDirectory}/behind-${all.indexOf(start)}-${all.indexOf(behind)}`;
     await env.disk.makeDirectory(directory);
-    others.push(await caughtUp(env, { source: behind.source, others: without(behind) }, entries, directory));
+    const { scheduled, finished } = start.tables.compaction;
+    const lagging = { source: behind.source, others: without(behind), isCompacted: scheduled === finished };
+    others.push(await caughtUp(env, lagging, entries, directory));
     await env.disk.remove(directory);
     base = await read();
+  }
+  for (const config of plan.configs) {
+    if (!base.surveyed.rows.hasLosses) break;
+    for await (const rows of rowsOfAppliedLog(env, start, config, `${scratchDirectory}/replayed`, report)) {
+      others.push(rows);
+      base = await read();
+      if (!base.surveyed.rows.hasLosses) break;
+    }
   }
   return base;
 }

@@ -1,23 +1,32 @@
 /**
  * A member's database may lack rows that its log has, and that another member has lost. This applies the log up to the
  * other member's index, so that it can offer those rows too. As always, they count only if they match a checksum.
+ *
+ * A log that begins at index 1 needs no database to start from.
  */
 
-import { compareBytes, emptyBytes } from "@etcd-ts/api";
+import { emptyBytes } from "@etcd-ts/api";
 import type { Entry } from "@etcd-ts/raft";
 import { bucketNames } from "@etcd-ts/store";
 import { readMain } from "@etcd-ts/store/internal/rows";
 import { tableNames } from "../database.js";
 import { keyTable } from "../storage/checksums/verify-tables.js";
 import type { NamedRows } from "./mended-rows.js";
-import { rebuild, survey } from "./rebuild.js";
+import { finishCompactions, rebuild, survey } from "./rebuild.js";
 import { replay } from "./replay.js";
 import type { SalvageEnv, Source } from "./source.js";
-import type { Gap, StoredRow } from "./stored-rows.js";
+import { type Gap, rowsBetween, type StoredRow } from "./stored-rows.js";
+
+interface Behind {
+  readonly source: Source;
+  readonly others: readonly NamedRows[];
+  /** Whether the compactions among the entries are carried out. */
+  readonly isCompacted: boolean;
+}
 
 export async function caughtUp(
   env: SalvageEnv,
-  { source, others }: { readonly source: Source; readonly others: readonly NamedRows[] },
+  { source, others, isCompacted }: Behind,
   entries: readonly Entry[],
   directory: string,
 ): Promise<NamedRows> {
@@ -36,6 +45,8 @@ export async function caughtUp(
   try {
     const revision = mvcc.currentRevision();
     await replay(rebuilt, entries, { hasLostState: false, isGeneral: false, keys: [] }, ignore);
+    // The digest of a gap leaves out the rows that were compacted.
+    if (isCompacted) await finishCompactions(rebuilt);
     for (const bucket of bucketNames) {
       const table = tableNames.indexOf(bucket);
       backend.scan(bucket, bucket === "key" ? new Uint8Array(17) : emptyBytes, undefined, (key, value) => {
@@ -46,11 +57,9 @@ export async function caughtUp(
   } finally {
     await backend.close();
   }
-  function* pieces(table: number, lo: Uint8Array = emptyBytes, hi?: Uint8Array): Generator<StoredRow | Gap> {
+  function* pieces(table: number, lo?: Uint8Array, hi?: Uint8Array): Generator<StoredRow | Gap> {
     if (table === keyTable) yield* source.rows.pieces(table, lo, hi);
-    for (const row of tables[table] ?? []) {
-      if (compareBytes(row.key, lo) >= 0 && (hi === undefined || compareBytes(row.key, hi) < 0)) yield row;
-    }
+    yield* rowsBetween(tables[table] ?? [], lo, hi);
   }
   return { name: `${source.name} and its log`, rows: { pieces } };
 }

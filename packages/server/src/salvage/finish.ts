@@ -10,14 +10,13 @@ import { keyTable } from "../storage/checksums/verify-tables.js";
 import { keyNamed, type Report } from "./findings.js";
 import { lostPutNamed } from "./key-survey.js";
 import type { NamedRows } from "./mended-rows.js";
-import { lastRevisionKey, type Rebuilt, type Survey, standInTtlSeconds } from "./rebuild.js";
+import { finishCompactions, lastRevisionKey, type Rebuilt, type Survey, standInTtlSeconds } from "./rebuild.js";
 import type { SalvageEnv } from "./source.js";
 import { rowsIn } from "./stored-rows.js";
 
 const root = bytesFromLatin1("root");
 /** It is above any revision that a token can have been given. */
 const lateAuthRevision = 2 ** 40;
-const compactedRowsPerStep = 1000;
 
 /** Reports the keys that are still lost or uncertain, and removes the stand-ins of the lost ones. */
 export function settleKeys(
@@ -116,7 +115,7 @@ export async function bump({ keys }: Survey, { backend, mvcc, machine, alarms }:
   // A database without an applied index counts as incomplete.
   machine.sealEntry(machine.applied.index + 1, Math.max(1, machine.applied.term));
   mvcc.compact(mvcc.currentRevision());
-  while (machine.compactionStep(compactedRowsPerStep)) if (backend.isCongested) await backend.whenRelieved();
+  await finishCompactions({ machine, backend });
   const last = lastRevisionKey(keys);
   backend.deleteRecord(readMain(last), readSub(last), true);
   const revision = mvcc.currentRevision() + by;

@@ -1,7 +1,8 @@
 /** The entries of a write-ahead log that a database may not have yet, as far as the log can be read. */
 
 import { compareBytes, emptyBytes } from "@etcd-ts/api";
-import type { Entry } from "@etcd-ts/raft";
+import { decodeConfChange } from "@etcd-ts/api/raftpb";
+import { ConfChangeType, type Entry, EntryType } from "@etcd-ts/raft";
 import { DiskError, type Env } from "../env.js";
 import { WalError } from "../storage/wal/errors.js";
 import { listSegments, readSegment } from "../storage/wal/log-reader.js";
@@ -80,9 +81,12 @@ export class LogTail {
 
   /** Raft never gives two entries the same index and term, but clusters that were restored alike do. */
   contradicts(other: LogTail): boolean {
-    return this.entries.some(({ index, term, data = emptyBytes }) => {
-      const entry = other.entryAt(index);
-      return entry?.term === term && compareBytes(entry.data ?? emptyBytes, data) !== 0;
+    return this.entries.some((own) => {
+      const entry = other.entryAt(own.index);
+      if (entry?.term !== own.term || compareBytes(entry.data ?? emptyBytes, own.data ?? emptyBytes) === 0)
+        return false;
+      const founder = founderAddedBy(own);
+      return founder === undefined || founder !== founderAddedBy(entry);
     });
   }
 
@@ -110,6 +114,21 @@ export class LogTail {
     if (!isFirst && entry.index > this.last.index + 1) return `entry ${entry.index} follows entry ${this.last.index}`;
     while ((this.entries.at(-1)?.index ?? -1) >= entry.index) this.entries.pop();
     this.entries.push(entry);
+    return undefined;
+  }
+}
+
+/**
+ * Each founder writes the entries of term 1 by itself. They add the same ids in the same order, but the names, the URLs and
+ * the JSON around them follow its own configuration and release.
+ */
+function founderAddedBy({ type, term, data = emptyBytes }: Entry): bigint | undefined {
+  if (term !== 1 || type !== EntryType.confChange) return undefined;
+  try {
+    const change = decodeConfChange(data);
+    return change.type === ConfChangeType.addNode ? change.nodeId : undefined;
+  } catch {
+    // It counts as different.
     return undefined;
   }
 }

@@ -84,7 +84,7 @@ describe("a member that was stopped early", () => {
   test("stands in, with the log, for a newer database whose rows it cannot replace", async () => {
     const later = await directory(
       [...all, put("b", "first of two"), put("c", "second of two"), { compaction: { revision: 5 } }],
-      { format: 1 },
+      { format: 1, purged: early.length },
     );
     flipAt(later, " of two", 1, 0x5a);
     const { values, lines } = await salvaged([later, await directory(early)]);
@@ -98,7 +98,27 @@ test("damage in an early segment does not hide the entries of a later one", asyn
   expect((await salvaged([await directory(early), later])).values.a).toBe("third");
 });
 
+const founders = (...names) => names.map((name, at) => ({ id: BigInt(at + 1), json: `{"name":"${name}"}` }));
+
+test("founders that gave each other different names have one history", async () => {
+  const dataDirs = [
+    await directory(early, { founders: founders("a", "0", "1"), secondTermFrom: 4 }),
+    await directory(all, { founders: founders("0", "b", "1"), secondTermFrom: 4 }),
+    await directory(all, { founders: founders("0", "1", "c"), secondTermFrom: 4 }),
+  ];
+  expect(await salvaged(dataDirs)).toMatchObject({ values: { a: "new" }, lines: [] });
+});
+
 describe("the operator chooses between histories", () => {
+  test.each([
+    ["other founders", early, founders("a", "b").toReversed()],
+    ["the same founders and other writes", [put("b", "v")], founders("c", "d")],
+  ])("with %s", async (_, requests, others) => {
+    const one = await directory(early, { founders: founders("a", "b"), secondTermFrom: 3 });
+    const other = await directory(requests, { founders: others, secondTermFrom: 3 });
+    await expect(salvaged([one, other])).rejects.toThrow("their logs differ");
+  });
+
   test("that have committed entries of different terms", async () => {
     const forced = await directory([...early, put("b", "forced")], { secondTermFrom: 3, applied: 2 });
     await expect(salvaged([await directory(all), forced])).rejects.toThrow("they have committed different entries");

@@ -27,6 +27,8 @@ export interface Plan {
   /** The other databases, the better ones first. */
   readonly others: readonly Start[];
   readonly logs: Logs;
+  /** All directories, also those without a usable database. */
+  readonly configs: readonly MemberConfig[];
   /** The result may lack these, but they cannot be applied to it. */
   readonly unapplied: readonly Entry[];
 }
@@ -64,17 +66,17 @@ export async function plan(
   const others = starts.filter((start) => start !== best);
   if (best.end === undefined) {
     const own = directories.find(({ config }) => config === best.source.config)?.runs ?? [];
-    return { best, others, logs, unapplied: logs.beyond(Math.max(0, ...own.map(({ mark }) => mark.index))) };
+    return { best, others, logs, configs, unapplied: logs.beyond(Math.max(0, ...own.map(({ mark }) => mark.index))) };
   }
   const reached = Math.max(
     logs.latest.last.index,
     ...candidates.map(indexOf),
     ...directories.flatMap(({ runs }) => runs.map(({ commitIndex }) => commitIndex)),
   );
-  if (reached <= best.end) return { best, others, logs, unapplied: [] };
+  if (reached <= best.end) return { best, others, logs, configs, unapplied: [] };
   const missing = `the writes from index ${best.end + 1} to ${reached}`;
   report("lost", `${missing}, so any key may have an older value or have been deleted: no log leads to them`);
-  return { best, others, logs, unapplied: logs.beyond(best.end) };
+  return { best, others, logs, configs, unapplied: logs.beyond(best.end) };
 }
 
 function startFrom(candidate: Candidate, logs: Logs): Start {

@@ -23,6 +23,7 @@ import type { Gap, StoredRow } from "./stored-rows.js";
 
 /** The TTL of a lease whose row is lost is long enough for its holder to come back, and it still ends. */
 export const standInTtlSeconds = 3600;
+const compactedRowsPerStep = 1000;
 
 /** What was read of a database, before anything is written. */
 export interface Survey {
@@ -122,6 +123,10 @@ export async function rebuild(
     await database.close();
     throw error;
   }
+}
+
+export async function finishCompactions({ machine, backend }: Pick<Rebuilt, "machine" | "backend">): Promise<void> {
+  while (machine.compactionStep(compactedRowsPerStep)) if (backend.isCongested) await backend.whenRelieved();
 }
 
 /** Returns the key of an empty tombstone that keeps the current revision when the last row is left out. */

@@ -99,6 +99,12 @@ function reportEffects({ index }: Entry, request: InternalRaftRequest, fault: st
   if (change !== undefined) report("uncertain", `the effect of ${change}: entry ${index} of the log ${fault}`);
 }
 
+/** The puts of an entry, in both branches of a transaction. */
+export function putsOf(entry: Entry): readonly PutRequest[] {
+  const request = requestOf(entry);
+  return [request?.put ?? [], writesOf(request?.txn)].flat().filter((write): write is PutRequest => "value" in write);
+}
+
 function requestOf({ type, data = emptyBytes }: Entry): InternalRaftRequest | undefined {
   try {
     return type === EntryType.normal ? decodeInternalRaftRequest(data) : undefined;

@@ -3,6 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from "node:os";
 import { bytesFromLatin1 as bytes, latin1FromBytes } from "@etcd-ts/api";
 import { afterAll, describe, expect, test } from "vitest";
+import { tableNames } from "../database.js";
 import { verifyLmdb } from "../platform/checked-lmdb.js";
 import { Block } from "../storage/blocks/block.js";
 import { blockKey, decodeRoot, rootKey } from "../storage/blocks/root.js";
@@ -15,7 +16,9 @@ import { damage, env, flipAt, salvaged, writeDirectory } from "./testing/directo
 const parent = mkdtempSync(`${tmpdir()}/etcd-salvage-`);
 afterAll(() => rmSync(parent, { recursive: true }));
 let count = 100;
-const directory = (requests, options?) => writeDirectory(`${parent}/${count++}`, requests, options);
+/** Unless `purged` is given, the log no longer has what the database has applied. */
+const directory = (requests, options?) =>
+  writeDirectory(`${parent}/${count++}`, requests, { purged: options?.applied ?? requests.length, ...options });
 
 const put = (key, value, more = {}) => ({ put: { key: bytes(key), value: bytes(value), ...more } });
 const del = (key) => ({ deleteRange: { key: bytes(key) } });
@@ -402,6 +405,59 @@ describe("lost blocks", () => {
     expect(alone.isAuthEnabled).toBe(true);
     const { values, lines } = await salvaged([dataDir, await directory(history)]);
     expect([values, lines]).toEqual([{}, [expect.stringContaining("is not the directory to start from")]]);
+  });
+});
+
+describe("a damaged row whose entry is still in the log", () => {
+  const inTxn = (...puts) => ({
+    txn: { success: puts.map(({ put: value }) => ({ request: { kind: "requestPut", value } })) },
+  });
+  const history = [
+    { leaseGrant: { id: 5n, ttl: 100 } },
+    put("k-a", noise("old")),
+    put("k-c", "of c"),
+    inTxn(put("k-b", "of b"), put("k-a", noise("new"), { lease: 5n })),
+    put("k-d", noise("first")),
+  ];
+  const values = { "k-a": noise("new"), "k-b": "of b", "k-c": "of c", "k-d": noise("first") };
+  const recovered = expect.stringMatching(/^recovered: .*, from the log of /);
+
+  describe.each([1, 2] as const)("in format %i", (format) => {
+    test.each([
+      ["a value", [], (dataDir) => flipValue(dataDir, noise("new"))],
+      ["a compacted key's value", [{ compaction: { revision: 5 } }], (dataDir) => flipValue(dataDir, noise("new"))],
+      ["a name", [], (dataDir) => flipAt(dataDir, "k-a\x10\x02\x18\x04", 2, 0x5a)],
+      ["a version", [], (dataDir) => flipAt(dataDir, "k-a\x10\x02\x18\x04", 8, 0x5a)],
+      ["a new key's name", [], (dataDir) => flipAt(dataDir, "k-d\x10", 1, 0x5a)],
+    ])("comes back from a log without its beginning: %s", async (_, tail, spoil) => {
+      const dataDir = await directory([...history, ...tail], { format, purged: 2 });
+      spoil(dataDir);
+      const outcome = await salvaged([dataDir]);
+      expect([outcome.values, outcome.lines]).toEqual([values, [recovered]]);
+    });
+  });
+
+  test("comes back from the log of a directory without a database", async () => {
+    const [dataDir, other] = [await directory(history), await directory(history, { purged: 2 })];
+    flipValue(dataDir, noise("new"));
+    rmSync(`${other}/member/lmdb-1`, { recursive: true });
+    expect((await salvaged([dataDir, other])).values).toEqual(values);
+  });
+
+  test("is not replaced by another put of its key", async () => {
+    const dataDir = await directory([...history, { txn: { failure: inTxn(put("k-a", noise("x"))).txn.success } }], {
+      purged: 4,
+    });
+    flipValue(dataDir, noise("new"));
+    expect((await salvaged([dataDir])).lines).toEqual(['lost: key "k-a": the row of revision 4.1 is damaged']);
+  });
+
+  test.each(["key", "authUsers", "lease"] as const)("a whole log brings back a lost block of %s", async (table) => {
+    const requests = [...history, { compaction: { revision: 5 } }, put("gone", "v"), del("gone"), ...auth];
+    const dataDir = await directory(requests, { purged: 0 });
+    const truth = await salvaged([dataDir]);
+    destroyBlock(dataDir, tableNames.indexOf(table));
+    expect(await salvaged([dataDir])).toEqual({ ...truth, lines: [recovered] });
   });
 });
 

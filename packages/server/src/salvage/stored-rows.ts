@@ -1,6 +1,6 @@
 /** What a database file still has of the rows that were written to it, in either data format. */
 
-import { emptyBytes } from "@etcd-ts/api";
+import { compareBytes, emptyBytes } from "@etcd-ts/api";
 import type { RowDigest } from "../database.js";
 import type { Codec } from "../storage/blocks/block.js";
 
@@ -39,6 +39,18 @@ export function* rowsIn(
   for (const piece of source.pieces(table, lo, hi)) {
     if (piece.kind === "row") yield piece;
     else yield* piece.remains();
+  }
+}
+
+/** Those of the rows with lo ≤ key < hi. The rows are in order. */
+export function* rowsBetween(
+  rows: readonly StoredRow[],
+  lo: Uint8Array = emptyBytes,
+  hi?: Uint8Array,
+): Generator<StoredRow> {
+  for (const row of rows) {
+    if (hi !== undefined && compareBytes(row.key, hi) >= 0) return;
+    if (compareBytes(row.key, lo) >= 0) yield row;
   }
 }
 

@@ -1,14 +1,15 @@
 /** Data directories with a chosen history, made without a running member, and what a salvage makes of them. */
 
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { latin1FromBytes, messageBytes } from "@etcd-ts/api";
+import { bytesFromLatin1, latin1FromBytes, messageBytes } from "@etcd-ts/api";
 import {
   encodeInternalRaftRequest,
   type InternalRaftRequestInit,
   sizeInternalRaftRequest,
 } from "@etcd-ts/api/etcdserverpb";
+import { encodeConfChange, sizeConfChange } from "@etcd-ts/api/raftpb";
 import { ImageFile } from "@etcd-ts/bbolt";
-import { type Entry, EntryType } from "@etcd-ts/raft";
+import { type Entry, EntryType, emptyConfState } from "@etcd-ts/raft";
 import { decodeRecord } from "@etcd-ts/store/internal";
 import { isTombstoneKey } from "@etcd-ts/store/internal/rows";
 import { restoreState } from "../../bootstrap/restore-state.js";
@@ -47,33 +48,46 @@ export interface DirectoryOptions {
   readonly secondTermFrom?: number;
   /** The entries from this index on are saved separately, and begin a new segment if the first one is full. */
   readonly secondWriteFrom?: number;
+  /** The log has a snapshot record in place of so many of the first entries. */
+  readonly purged?: number;
+  /** Entries of term 1 that add members. They come before the requests, and the counts above include them. */
+  readonly founders?: readonly { readonly id: bigint; readonly json: string }[];
 }
 
 export async function writeDirectory(
   dataDir: string,
   requests: readonly InternalRaftRequestInit[],
-  { format = 2, applied = requests.length, commitEntries = 1000, clusterId = 7n, ...log }: DirectoryOptions = {},
+  { format = 2, commitEntries = 1000, clusterId = 7n, founders = [], purged = 0, ...log }: DirectoryOptions = {},
 ): Promise<string> {
-  const { commit = requests.length, secondTermFrom = requests.length + 1, secondWriteFrom = 1 } = log;
+  const count = founders.length + requests.length;
+  const { applied = count, commit = count, secondTermFrom = count + 1, secondWriteFrom = purged + 1 } = log;
+  const added = founders.map(({ id, json }, at): Entry => {
+    const change = { nodeId: id, context: bytesFromLatin1(json) };
+    const data = messageBytes({ size: sizeConfChange, encode: encodeConfChange }, change);
+    return { type: EntryType.confChange, term: 1, index: at + 1, data };
+  });
   const codec = { size: sizeInternalRaftRequest, encode: encodeInternalRaftRequest };
-  const entries = requests.map((request, at): Entry => {
+  const proposed = requests.map((request, position): Entry => {
+    const at = founders.length + position;
     const header = { id: BigInt(at + 1), username: "root", authRevision: 1_000_000 };
     const term = at + 1 < secondTermFrom ? 1 : 2;
     return { type: EntryType.normal, term, index: at + 1, data: messageBytes(codec, { header, ...request }) };
   });
+  const entries = [...added, ...proposed];
   const member = `${dataDir}/member`;
   mkdirSync(`${member}/lmdb-1`, { recursive: true });
   const metadata = newLogMetadata(env.random, { nodeId: 1n, clusterId });
   const wal = await Wal.create(env, `${member}/wal`, metadata, { segmentSizeBytes: 1 << 20 });
   const state = { term: entries.at(-1)?.term ?? 1, vote: 1n, commit };
-  if (secondWriteFrom > 1) await wal.save({ ...state, commit: 0 }, entries.slice(0, secondWriteFrom - 1));
+  if (purged > 0) await wal.saveSnapshot({ index: purged, term: 1, confState: { ...emptyConfState, voters: [1n] } });
+  else if (secondWriteFrom > 1) await wal.save({ ...state, commit: 0 }, entries.slice(0, secondWriteFrom - 1));
   await wal.save(state, entries.slice(secondWriteFrom - 1));
   await wal.close();
   const database = await env.openDatabase(`${member}/lmdb-1`, { format });
   await writeOwner(database, metadata);
   const backend = new BufferedBackend({ ...env, database, onFailure: () => {} });
   const { machine } = restoreState(env, configOf(dataDir), { backend, assigned: undefined });
-  for (const entry of entries.slice(0, applied)) {
+  for (const entry of entries.slice(founders.length, applied)) {
     machine.apply(entry, { shouldApply: true, wantsResult: () => false, nowMs: 0 }, Number.POSITIVE_INFINITY);
     while (machine.compactionStep(1000));
     if (entry.index % commitEntries === 0) await backend.flush();
