@@ -251,7 +251,7 @@ test.each([
   const { volume, client } = await start({ mebibytes: 110, flags });
   const revision = await overwrite(client, load);
   volume.fill(leftMiB * mebibyte);
-  await client.kv.compact(revision, { physical: true });
+  await client.kv.compact(revision, { physical: true, timeoutMs: 120_000 });
   await client.kv.put("last", "");
   await client.maintenance.hash();
   expect((await client.kv.get("key/", { prefix: true, countOnly: true })).count).toBe(load.keys);
@@ -259,7 +259,11 @@ test.each([
 
 test("a compaction without any room waits, says why, and ends once there is room", async () => {
   let log = "";
-  const { volume, member, client } = await start({ mebibytes: 60, flags: ["--log-level=info"], onLog: (piece) => (log += piece) });
+  const { volume, member, client } = await start({
+    mebibytes: 60,
+    flags: ["--log-level=info"],
+    onLog: (piece) => (log += piece),
+  });
   const revision = await overwrite(client, { keys: 900, step: 3, value: () => randomBytes(10_000) });
   volume.fill(4.75 * mebibyte);
   await client.kv.compact(revision);

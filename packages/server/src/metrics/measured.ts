@@ -17,6 +17,9 @@ export function syncedWrites(metrics: MemberMetrics): OnSynced {
 export function measuredDatabase(database: Database, metrics: MemberMetrics): Database {
   return {
     keySizeMax: database.keySizeMax,
+    get format() {
+      return database.format;
+    },
     get: (table, key) => database.get(table, key),
     scan: (table, lo, hi, visit) => database.scan(table, lo, hi, visit),
     async commit(batch: Batch): Promise<Committed> {
@@ -35,6 +38,7 @@ export function measuredDatabase(database: Database, metrics: MemberMetrics): Da
     isCold: () => database.isCold?.() === true,
     fetch: (table, key, wanted) => database.fetch?.(table, key, wanted),
     damaged: (finding) => database.damaged?.(finding),
+    diskFreeBytes: () => database.diskFreeBytes?.(),
     refresh: () => database.refresh(),
     pin: () => database.pin(),
     size: () => database.size(),
