@@ -1,7 +1,12 @@
 /** The rows that can be made again from entries which a database has already applied. */
 
+import { compareBytes, equalBytes } from "@etcd-ts/api";
 import type { Entry } from "@etcd-ts/raft";
+import { encodeRevisionKey } from "@etcd-ts/store";
+import { decodeRecord } from "@etcd-ts/store/internal";
+import { isTombstoneKey, readMain } from "@etcd-ts/store/internal/rows";
 import type { MemberConfig } from "../config/member-config.js";
+import { tableNames } from "../database.js";
 import { DiskError } from "../env.js";
 import { keyTable } from "../storage/checksums/verify-tables.js";
 import { listSegments } from "../storage/wal/log-reader.js";
@@ -11,8 +16,12 @@ import type { Report } from "./findings.js";
 import { LogTail } from "./log-tail.js";
 import { loggedRows } from "./logged-rows.js";
 import type { NamedRows } from "./mended-rows.js";
+import { putsOf } from "./replay.js";
 import { type SalvageEnv, walDirectoryOf } from "./source.js";
-import { rowsBetween } from "./stored-rows.js";
+import { rowsBetween, type StoredRow, type StoredRows } from "./stored-rows.js";
+
+/** Damage divides a log into runs of consecutive entries. */
+type Runs = readonly (readonly Entry[])[];
 
 /** The entries are held in memory, and `--max-wals=0` keeps any number of segments. These take 1 GB. */
 const segmentsMax = 16;
@@ -36,22 +45,51 @@ export async function* rowsOfAppliedLog(
   if (found.length > 0) {
     yield { name, rows: { pieces: (table, lo, hi) => (table === keyTable ? rowsBetween(found, lo, hi) : []) } };
   }
-  // Applying a log from its beginning also brings back lost blocks, deletions, users and leases.
-  const [entries = []] = runs;
-  if (entries[0]?.index !== 1) return;
-  const empty = { ...source, rows: { pieces: () => [] } };
-  await env.disk.makeDirectory(scratchDirectory);
-  const behind = { source: empty, others: [], isCompacted: true };
-  const replayed = await caughtUp(env, behind, entries, scratchDirectory).catch((error: Error) => {
-    // The whole history takes more room than the live keys, which may still fit.
-    report("warning", `${name} could not be applied from its beginning: ${error.message}`);
-  });
-  await env.disk.remove(scratchDirectory);
-  if (replayed !== undefined) yield { name, rows: replayed.rows };
+  for (const { rows, entries } of earlierStates(source.rows, runs)) {
+    await env.disk.makeDirectory(scratchDirectory);
+    const behind = { source: { ...source, rows }, others: [], isCompacted: true };
+    const replayed = await caughtUp(env, behind, entries, scratchDirectory).catch((error: Error) => {
+      // The history takes more room than the live keys, which may still fit.
+      report("warning", `${name} could not be applied again: ${error.message}`);
+    });
+    await env.disk.remove(scratchDirectory);
+    if (replayed !== undefined) yield { name, rows: replayed.rows };
+  }
+}
+
+/** States from which the entries can be applied again, with those entries. That also brings back the rows of gaps. */
+function* earlierStates(stored: StoredRows, runs: Runs): Generator<{ rows: StoredRows; entries: readonly Entry[] }> {
+  const [first = []] = runs;
+  if (first[0]?.index === 1) yield { rows: { pieces: () => [] }, entries: first };
+  const row = putBeforeGap(stored);
+  if (row === undefined) return;
+  const { key, value } = decodeRecord(row.value);
+  const isWriter = (entry: Entry): boolean =>
+    putsOf(entry).some((put) => equalBytes(put.key, key) && equalBytes(put.value, value));
+  const end = encodeRevisionKey(readMain(row.key), 0);
+  // Only the keys have a history. Today's users and leases stand in for those of that time.
+  const pieces: StoredRows["pieces"] = (table, lo, hi) => {
+    if (table === keyTable) return stored.pieces(table, lo, hi !== undefined && compareBytes(hi, end) < 0 ? hi : end);
+    return tableNames[table] === "meta" || tableNames[table] === "owner" ? [] : stored.pieces(table, lo, hi);
+  };
+  for (const run of runs) {
+    const at = run.findLastIndex(isWriter);
+    if (at >= 0) yield { rows: { pieces }, entries: run.slice(at) };
+  }
+}
+
+/** The last intact put before the first gap. */
+function putBeforeGap(stored: StoredRows): StoredRow | undefined {
+  let last: StoredRow | undefined;
+  for (const piece of stored.pieces(keyTable)) {
+    if (piece.kind === "gap") return last;
+    if (!piece.isDamaged && piece.checksum !== undefined && !isTombstoneKey(piece.key)) last = piece;
+  }
+  return undefined;
 }
 
 /** The plan reports a log that cannot be read. */
-async function readRuns(env: SalvageEnv, directory: string): Promise<readonly (readonly Entry[])[]> {
+async function readRuns(env: SalvageEnv, directory: string): Promise<Runs> {
   const segments = await listSegments(env.disk, directory).catch((error: unknown) => {
     if (!(error instanceof DiskError)) throw error;
     return [];

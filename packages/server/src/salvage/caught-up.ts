@@ -1,8 +1,6 @@
 /**
  * A member's database may lack rows that its log has, and that another member has lost. This applies the log up to the
  * other member's index, so that it can offer those rows too. As always, they count only if they match a checksum.
- *
- * A log that begins at index 1 needs no database to start from.
  */
 
 import { emptyBytes } from "@etcd-ts/api";

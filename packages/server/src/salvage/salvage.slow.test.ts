@@ -176,9 +176,10 @@ describe.each([1, 2] as const)("format %i", (format) => {
 
   test("a row of another directory is not taken unless it matches the checksum", async () => {
     const dataDir = await directory(history, { format });
-    const other = await directory(history.with(2, put("k-a", noise("different"))), { format });
-    flipValue(dataDir, noise("new"));
-    await expect(salvaged([dataDir, other])).rejects.toThrow("have different histories");
+    const other = await directory(history.with(2, put("k-a", noise("different"))), { format, purged: 0 });
+    const withLog = await directory(history, { format, purged: 0 });
+    for (const each of [dataDir, withLog]) flipValue(each, noise("new"));
+    await expect(salvaged([withLog, other])).rejects.toThrow("have different histories");
     rmSync(`${other}/member/wal`, { recursive: true });
     const { values, lines } = await salvaged([dataDir, other]);
     expect(values).toEqual({ "k-c": "of c" });
@@ -450,6 +451,16 @@ describe("a damaged row whose entry is still in the log", () => {
     });
     flipValue(dataDir, noise("new"));
     expect((await salvaged([dataDir])).lines).toEqual(['lost: key "k-a": the row of revision 4.1 is damaged']);
+  });
+
+  test("a lost block comes back from a log that begins before it", async () => {
+    const requests = Array.from({ length: 400 }, (_, i) =>
+      i % 7 === 6 ? del(`k${(i - 1) % 90}`) : put(`k${i % 90}`, `v${i}`),
+    );
+    const dataDir = await directory([...auth, ...requests, { compaction: { revision: 3 } }], { purged: 50 });
+    const truth = await salvaged([dataDir]);
+    destroyBlock(dataDir, keyTable, 2);
+    expect(await salvaged([dataDir])).toEqual({ ...truth, lines: [recovered] });
   });
 
   test.each(["key", "authUsers", "lease"] as const)("a whole log brings back a lost block of %s", async (table) => {
