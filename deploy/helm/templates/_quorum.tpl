@@ -10,7 +10,7 @@ files/rollback-check.sh applies the same rules to a rollback.
 {{- /* A cluster that is stopped starts again with its new size. */ -}}
 {{- $running := default (include "etcd-ts.size" . | int) $replicas -}}
 {{- if le $running (div $size 2) -}}
-{{- fail (printf "%d of %d members are no quorum: first set clusterSize=%d, wait until the cluster has shrunk, and then lower replicas and set clusterSize=0" $running $size $running) -}}
+{{- fail (printf "%d of %d members are no quorum: first set clusterSize=%d, wait until the cluster has shrunk and the other pods are no longer ready, and then lower replicas and set clusterSize=0" $running $size $running) -}}
 {{- end -}}
 {{- $set := dict -}}
 {{- if and $size $replicas -}}
@@ -21,14 +21,18 @@ files/rollback-check.sh applies the same rules to a rollback.
 {{- $voters := $size -}}
 {{- $ready := list -}}
 {{- $unready := list -}}
+{{- $surplus := list -}}
 {{- $outdated := list -}}
 {{- $kept := 0 -}}
 {{- range $ordinal := until (dig "spec" "replicas" 0 $set | int) -}}
 {{- $pod := lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" $name $ordinal) -}}
 {{- if include "etcd-ts.isReady" $pod -}}
 {{- $ready = append $ready $ordinal -}}
-{{- /* A pod beyond the size is ready until the cluster has removed it. */ -}}
-{{- if ge $ordinal $size }}{{ $voters = add1 $voters }}{{ end -}}
+{{- /* A ready pod beyond the size may still vote. The kubelet reports its removal some seconds after the member list does. */ -}}
+{{- if ge $ordinal $size -}}
+{{- $voters = add1 $voters -}}
+{{- $surplus = append $surplus (printf "%s-%d" $name $ordinal) -}}
+{{- end -}}
 {{- if lt $ordinal $replicas }}{{ $kept = add1 $kept }}{{ end -}}
 {{- /* The template may have been edited with kubectl, or an earlier change may have been held back. */ -}}
 {{- $isEdited := ne (first $set.spec.template.spec.containers).image (include "etcd-ts.image" $) -}}
@@ -46,6 +50,9 @@ files/rollback-check.sh applies the same rules to a rollback.
 {{- /* Without a quorum there is none to lose, and the upgrade may be the repair. */ -}}
 {{- if gt (len $ready) (div $voters 2) -}}
 {{- $advice := "Wait until the cluster has shrunk, and change other values after that" -}}
+{{- with $surplus -}}
+{{- $advice = printf "Pods count as members for as long as they are ready. Run '%s' and then upgrade again" (include "etcd-ts.awaitRemoval" (list $ .)) -}}
+{{- end -}}
 {{- with $unready }}{{ $advice = printf "Not ready: %s. Repair that first" (join ", " .) }}{{ end -}}
 {{- $advice = printf "%s, or set allowQuorumLoss=true for this upgrade" $advice -}}
 {{- if le $kept (div $voters 2) -}}
@@ -62,6 +69,11 @@ files/rollback-check.sh applies the same rules to a rollback.
 {{- end -}}
 {{- end -}}
 {{- end -}}
+{{- end -}}
+
+{{/* Takes the root and the names of pods. The command ends when the check above no longer counts them. */}}
+{{- define "etcd-ts.awaitRemoval" -}}
+kubectl wait --namespace {{ (first .).Release.Namespace }} pod {{ last . | join " " }} --for=condition=Ready=false --timeout=10m
 {{- end -}}
 
 {{/* Takes a pod, or the empty result of a lookup. Empty unless the pod is ready. */}}
