@@ -1,8 +1,9 @@
 /** Real processes on old copies, clones and empty volumes. packages/sim/src/identity.slow.test.ts has many more cases. */
 
-import { cpSync, existsSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFailed, onTestFinished, test } from "vitest";
+import { commands } from "../../harness/cluster/cluster.js";
 import { JoinNodes } from "../../harness/cluster/join-nodes.js";
 
 test("an old copy, a wiped founder and a clone never make a second cluster or a second vote", async () => {
@@ -101,4 +102,69 @@ test("a cluster leaves localhost, ignores a forced copy, and moves to new addres
   expect(await cluster.settled(...moved)).toEqual({ d: ids.a, e: ids.b, f: ids.c });
   expect(await peerUrlsAt(moved[0])).toEqual(moved.map(({ peer }) => peer).sort());
   expect(await at(moved[0], "get", "key")).toBe("key\nafter the copy\n");
+});
+
+test("doctor names a member with another join token or cluster name, and shows neither", async () => {
+  const cluster = new JoinNodes();
+  onTestFailed(() => console.log(cluster.logs));
+  onTestFinished(() => cluster.close());
+  const nodes = await Promise.all(["a", "b", "c"].map((name) => cluster.add(name)));
+  const [a, , c] = nodes;
+  const flags = cluster.flags(nodes, 3);
+  for (const node of nodes) node.start(flags);
+  await cluster.settled(...nodes);
+  const otherToken = join(cluster.root, "other-token");
+  writeFileSync(otherToken, "a secret of somebody else\n");
+
+  for (const [changed, expected] of [
+    [{ "join-token-file": otherToken }, /^c has another join token than (a, b|b, a)\.[^|]*$/],
+    [{ "initial-cluster-token": "a secret name" }, /^c has another cluster name than (a, b|b, a)\.[^|]*$/],
+    [{}, /^$/],
+  ]) {
+    await c.stop();
+    c.start({ ...flags, ...changed });
+    await cluster.settled(...nodes);
+    const report = await cluster.diagnosis([a], ({ checks }) =>
+      expected.test(checks.flatMap(({ check, message }) => (check === "join" ? message : [])).join("|")),
+    );
+    const shown = JSON.stringify(report) + (await (await fetch(`${a.client}/console/cluster.json`)).text());
+    expect(shown).not.toMatch(/a secret|token:/);
+  }
+});
+
+test("the steps of the error work after the WAL's device was missing for one start (this needs root)", async () => {
+  const cluster = new JoinNodes();
+  onTestFailed(() => console.log(cluster.logs));
+  onTestFinished(() => cluster.close());
+  const nodes = await Promise.all(["a", "b", "c"].map((name) => cluster.add(name)));
+  const [a, b, c] = nodes;
+  const [device, mountPoint, elsewhere] = ["device", "mount", "elsewhere"].map((name) => join(cluster.root, name));
+  for (const path of [device, mountPoint, elsewhere]) mkdirSync(path);
+  const mounted = ["unshare", "-m", "sh", "-c", 'mount --bind "$0" "$1" && shift && exec "$@"', device, mountPoint];
+  const flags = cluster.flags(nodes, 3);
+  const restart = async ({ isMounted }) => {
+    await a.stop();
+    a.start({ ...flags, "wal-dir": `${mountPoint}/wal` }, [...(isMounted ? mounted : []), ...commands.ours]);
+  };
+  await restart({ isMounted: true });
+  for (const node of [b, c]) node.start(flags);
+  await cluster.settled(...nodes);
+  await cluster.etcdctl(`--endpoints=${a.client}`, "put", "key", "value");
+  await restart({ isMounted: false });
+  const second = await cluster.settled(...nodes);
+  await restart({ isMounted: true });
+  await a.logs("failed to start etcd");
+  expect(a.log).toMatch(new RegExp(`move the files in ${mountPoint}/wal elsewhere.*Otherwise unmount the device`));
+
+  // Without a quorum the member goes on from the hidden log.
+  await c.stop();
+  await restart({ isMounted: false });
+  await a.logs("ready to serve client requests");
+  c.start(flags);
+  expect(await cluster.settled(...nodes)).toEqual(second);
+
+  for (const name of readdirSync(join(device, "wal"))) renameSync(join(device, "wal", name), join(elsewhere, name));
+  await restart({ isMounted: true });
+  expect((await cluster.settled(...nodes)).a).not.toBe(second.a);
+  expect(await cluster.etcdctl(`--endpoints=${a.client}`, "get", "key")).toBe("key\nvalue\n");
 });

@@ -9,6 +9,7 @@ export {
   type ClusterReport,
   type ClusterState,
   type Figures,
+  type JoinMismatch,
   type LastHour,
   type MembershipStep,
   type MembershipStepKind,

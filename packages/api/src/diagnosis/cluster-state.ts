@@ -90,8 +90,16 @@ export interface AutoMembershipView {
   /** How many founders `--join` stands for. Earlier releases give neither this nor `rivals`. */
   readonly founderCount?: number | undefined;
   readonly rivals?: readonly Rival[] | undefined;
+  /** Absent in releases before 1.2. A follower asks only the founders. */
+  readonly mismatches?: readonly JoinMismatch[] | undefined;
   /** It has a new peer URL, which the member list does not have yet. */
   readonly isMoving?: boolean | undefined;
+}
+
+/** A setting in which another member differs from the reporting one. Anybody may read this, so it holds no value or digest. */
+export interface JoinMismatch {
+  readonly memberId: string;
+  readonly setting: "join-token" | "cluster-name";
 }
 
 /** A process with the same join token that does not fit into the reporting member's cluster. */

@@ -2,7 +2,7 @@
 
 import { type BackupFinding, backupFindings } from "./backups.js";
 import { type ClusterState, type Figures, type ReportedMember, viewsIn } from "./cluster-state.js";
-import { heldCopyFindings, type IdentityFinding, twoClustersFindings } from "./identity.js";
+import { heldCopyFindings, type IdentityFinding, joinMismatchFindings, twoClustersFindings } from "./identity.js";
 import { highestCommit, isUp, leaderOf, witnessesOf } from "./topology.js";
 import { isWaiting } from "./waiting.js";
 
@@ -83,6 +83,7 @@ export function findingsIn(state: ClusterState, status: QuotaUse | undefined): r
     ...alarms,
     ...state.members.flatMap((member) => memberFindings(state, member)),
     ...heldCopyFindings(state),
+    ...joinMismatchFindings(state),
     ...resourceFindings(state, status),
     ...backupFindings(state),
   ];

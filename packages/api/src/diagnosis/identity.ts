@@ -1,6 +1,6 @@
 /** What members with `--join` report of processes that do not fit into their cluster, and who can admit new members. */
 
-import type { ClusterReport, ReportedMember, Rival } from "./cluster-state.js";
+import type { ClusterReport, JoinMismatch, ReportedMember, Rival } from "./cluster-state.js";
 import { leaderOf } from "./topology.js";
 
 /** `held` is a sign only for a copy of the only voter, which needs nobody's vote and so may have served by itself. */
@@ -10,7 +10,14 @@ export type IdentityFinding =
   /** `member` reports the process `rival`. */
   | { readonly kind: "twoClusters"; readonly member: ReportedMember; readonly sign: RivalSign; readonly rival: Rival }
   /** A process with this member's files waits at another peer URL. */
-  | { readonly kind: "copyHeld"; readonly member: ReportedMember };
+  | { readonly kind: "copyHeld"; readonly member: ReportedMember }
+  /** `member` differs from each of `others` in this setting. */
+  | {
+      readonly kind: "joinMismatch";
+      readonly member: ReportedMember;
+      readonly setting: JoinMismatch["setting"];
+      readonly others: readonly ReportedMember[];
+    };
 
 /** Each process is named once, however many members report it. */
 export function twoClustersFindings({ members }: ClusterReport): readonly IdentityFinding[] {
@@ -30,6 +37,30 @@ export function heldCopyFindings({ members }: ClusterReport): readonly IdentityF
   return members
     .filter(({ id }) => held.some(({ memberId }) => memberId === id))
     .map((member) => ({ kind: "copyHeld", member }));
+}
+
+/** Both sides of a mismatch may report it. The member that differs from the most others is named, and of equals a follower. */
+export function joinMismatchFindings(report: ClusterReport): readonly IdentityFinding[] {
+  const leader = leaderOf(report);
+  // A refused token proves nothing of a member that is down, because another process may have its address.
+  const joined = report.members
+    .filter(({ probe }) => probe.view?.autoMembership !== undefined)
+    .sort((a, b) => Number(a.id === leader) - Number(b.id === leader));
+  return (["join-token", "cluster-name"] as const).flatMap((setting) => mismatchesAmong(joined, setting));
+}
+
+function mismatchesAmong(
+  members: readonly ReportedMember[],
+  setting: JoinMismatch["setting"],
+): readonly IdentityFinding[] {
+  const reports = ({ probe }: ReportedMember, { id }: ReportedMember): boolean =>
+    probe.view?.autoMembership?.mismatches?.some((each) => each.memberId === id && each.setting === setting) === true;
+  const [first] = members
+    .map((member) => ({ member, others: members.filter((other) => reports(member, other) || reports(other, member)) }))
+    .sort((a, b) => b.others.length - a.others.length);
+  if (first === undefined || first.others.length === 0) return [];
+  const rest = members.filter((member) => member !== first.member);
+  return [{ kind: "joinMismatch", setting, ...first }, ...mismatchesAmong(rest, setting)];
 }
 
 /** The leader, if it is known to run without `--join`, so that it admits nobody. */

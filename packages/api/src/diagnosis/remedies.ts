@@ -58,6 +58,8 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
         { text: steps.updateUrls, commands: [etcdctl(context, update, finding.member)] },
       ];
     }
+    case "joinMismatch":
+      return [{ text: finding.setting === "join-token" ? steps.alignToken : steps.alignName, commands: [] }];
     case "noQuorum":
       return quorumSteps(context, quorumOf(finding.voters) - finding.up);
     case "noLeader":

@@ -22,6 +22,10 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
     }
     case "copyHeld":
       return words.foundCopyHeld(name);
+    case "joinMismatch": {
+      const others = finding.others.map(nameOf).join(", ");
+      return (finding.setting === "join-token" ? words.foundOtherToken : words.foundOtherName)(name, others);
+    }
     case "noQuorum":
       return `${words.foundNoQuorum(finding.up, finding.voters, quorumOf(finding.voters))} ${lastLeader(state, words)}`;
     case "noLeader":

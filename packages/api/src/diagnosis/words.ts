@@ -13,6 +13,10 @@ export const diagnosisWords = {
     `A second process runs under the ID of ${member}, on a copy of its data. Acknowledged writes can be lost.`,
   foundCopyHeld: (member: string): string =>
     `A process with the data of ${member} waits at another peer URL, and takes no part in the cluster.`,
+  foundOtherToken: (member: string, others: string): string =>
+    `${member} has another join token than ${others}. It serves clients, but a leader admits only new members that have the leader's token.`,
+  foundOtherName: (member: string, others: string): string =>
+    `${member} has another cluster name than ${others}. It serves clients, but a member that has lost its data may be unable to rejoin.`,
   foundNoQuorum: (up: number, voters: number, quorum: number): string =>
     `${up} of ${voters} voting members ${up === 1 ? "is" : "are"} reachable, and a quorum needs ${quorum}. Writes and linearizable reads fail.`,
   foundNoLeader:
@@ -81,6 +85,10 @@ export const diagnosisWords = {
     emptyCopy: "If it runs on a copy, stop it and move its data directory aside. Then start it again, or not at all.",
     compareCopy:
       "The member is the only voter, so the waiting process may be the original, and may hold writes that the member lacks. To go on from its files, stop the member and start that process once with --unsafe-rejoin. Otherwise stop it and move its data directory aside.",
+    alignToken:
+      "Give all members the same secret in their --join-token-file, and restart those whose file has changed since their start, one at a time. If you are changing the token, finish those restarts.",
+    alignName:
+      "Give all members the same --initial-cluster-token or, if none has that flag, the same --join. Restart those that you have changed, one at a time. If you are changing one of these flags, finish those restarts.",
     updateUrls: "Only if the member has moved and no longer runs at its old URL, set PEER_URLS to its new ones:",
     replaceByHand:
       "Or replace it by hand: stop it, run these commands, and start it with an empty data directory and the settings that the second one prints, in place of the --join flags.",

@@ -119,6 +119,16 @@ export const healthWords = {
     english.foundCopyHeld,
     (member) => `一个持有 ${member} 数据的进程正在另一个 peer URL 上等待，未参与集群。`,
   ),
+  foundOtherToken: both(
+    english.foundOtherToken,
+    (member, others) =>
+      `${member} 的 --join 令牌与 ${others} 不同。它仍可为客户端提供服务，但 leader 只接纳与自己令牌相同的新成员。`,
+  ),
+  foundOtherName: both(
+    english.foundOtherName,
+    (member, others) =>
+      `${member} 的集群名称与 ${others} 不同。它仍可为客户端提供服务，但丢失数据的成员可能无法重新加入。`,
+  ),
   foundNoQuorum: both(
     english.foundNoQuorum,
     (up, voters, quorum) =>
@@ -242,6 +252,10 @@ export const healthWords = {
     emptyCopy: "如果它运行在副本上，请停止它并移走其数据目录；如仍需要，再重新启动。",
     compareCopy:
       "该成员是唯一的投票成员，因此等待中的进程可能才是原始成员，并可能持有该成员缺少的写入。若要使用它的文件，请停止该成员，并以 --unsafe-rejoin 启动该进程一次。否则请停止它并移走其数据目录。",
+    alignToken:
+      "让所有成员的 --join-token-file 包含相同的密钥，然后逐个重启启动后该文件有变动的成员。如果正在更换令牌，请完成其余成员的重启。",
+    alignName:
+      "为所有成员设置相同的 --initial-cluster-token；如果都没有该参数，则设置相同的 --join。然后逐个重启改动过的成员。如果正在更改这些参数，请完成其余成员的重启。",
     updateUrls: "仅当该成员已迁移且不再在旧 URL 上运行时：将 PEER_URLS 设为其新的 URL，然后执行：",
     replaceByHand:
       "或者手动替换：停止该成员，执行以下命令，再以空数据目录启动它，并用第二条命令输出的设置代替 --join 相关参数。",

@@ -28,6 +28,7 @@ import type { Survey } from "./survey.js";
 const checkNames: Partial<Record<Finding["kind"], string>> = {
   twoClusters: "identity",
   copyHeld: "identity",
+  joinMismatch: "join",
   noQuorum: "quorum",
   noLeader: "quorum",
   corrupt: "alarms",

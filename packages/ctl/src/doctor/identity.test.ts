@@ -140,3 +140,26 @@ test("members whose new peer URLs are not in the list yet are a warning", () => 
     expect.stringMatching(/^warning identity: .*old peer URL for m2, m3.*member update/),
   ]);
 });
+
+const differsFrom = (setting, ...ids) => joined({ mismatches: ids.map((memberId) => ({ memberId, setting })) });
+
+test.each([
+  ["join-token", "join token", "--join-token-file"],
+  ["cluster-name", "cluster name", "--initial-cluster-token"],
+])("the one member with another %s is named once, whoever reports it", (setting, words, flag) => {
+  const from = (...ids) => differsFrom(setting, ...ids);
+  const expectOnly = (probes, odd, others) =>
+    expect(problems(probes)).toEqual([
+      expect.stringMatching(`^warning join: ${odd} has another ${words} than ${others}\\. .*${flag}`),
+    ]);
+  expectOnly([up("1", from("3")), up("2", from("3")), up("3", from("1", "2"))], "m3", "m2, m1");
+  expectOnly([up("1", from("3")), up("2"), up("3")], "m3", "m1");
+  expectOnly([up("1", from("2", "3")), up("2"), up("3")], "m1", "m2, m3");
+  expectOnly([up("1", {}), up("2"), up("3", from("2"))], "m2", "m3");
+});
+
+test("a token that is refused at the address of a member that is down or lacks --join is no finding", () => {
+  for (const probe of [{ kind: "failed", error: "connection refused" }, { kind: "responded" }, up("3", {})]) {
+    expect(problems([up("1", differsFrom("join-token", "3")), up("2"), probe]).join()).not.toContain("warning join");
+  }
+});

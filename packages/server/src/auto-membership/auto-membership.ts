@@ -4,12 +4,14 @@
  */
 
 import { heldAtStart } from "@etcd-ts/api/internal";
+import { OtherLogError } from "../bootstrap/matching-snapshot-record.js";
 import type { Admission } from "../bootstrap/open-log.js";
 import { BootstrapError, LostRecordsError } from "../config/bootstrap-error.js";
 import type { JoinConfig, MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { hexId } from "../peers/identity.js";
+import { rejoinOrUnmount } from "../storage/recovery-advice.js";
 import { WalError } from "../storage/wal/errors.js";
 import { Callers } from "./callers.js";
 import { clusterNameOf } from "./cluster-name.js";
@@ -73,6 +75,7 @@ export class AutoMembership {
     this.#parts = parts;
     this.#port = new SharedPeerPort(parts.env.network, {
       serveJoin: (request) => parts.exchange.serve(request, (parsed) => this.#status(parsed)),
+      observe: ({ headers }) => parts.callers.noteSender(headers),
       refuse: ({ headers }) => {
         parts.callers.noteDial(headers);
         const heldFor = this.#checking?.heldFor;
@@ -168,6 +171,8 @@ export class AutoMembership {
     try {
       opened = await this.#assemble(ports, isForced ? undefined : decision);
     } catch (error) {
+      if (error instanceof OtherLogError && config.walDir !== undefined)
+        throw new OtherLogError(error.finding, rejoinOrUnmount(config.walDir));
       if (isForced || !hasLostRecords(error)) throw error;
       return this.#enterAgain(ports, error.message);
     }

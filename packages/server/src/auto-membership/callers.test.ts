@@ -11,3 +11,13 @@ test("a URL counts as leading to this process only while requests arrive at it",
   await clock.advance(1);
   expect(callers.wasRecentlyReachedAt("http://a:2380")).toBe(false);
 });
+
+test("a sender's URL is given only if it is valid, and only the latest senders are kept", () => {
+  const callers = new Callers(new FakeClock(), 1000, "");
+  const send = (id, urls) => callers.noteSender({ "x-server-from": id, "x-peerurls": urls });
+  send("a", "http://a:2380,http://b:2380");
+  send("b", "not a URL");
+  expect([0xan, 0xbn, 0xcn].map((id) => callers.urlOf(id))).toEqual(["http://a:2380", undefined, undefined]);
+  for (let id = 100; id < 200; id++) send(String(id), "http://c:2380");
+  expect([0xan, 0x199n].map((id) => callers.urlOf(id))).toEqual([undefined, "http://c:2380"]);
+});

@@ -5,6 +5,7 @@
 
 import { parseUrl } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
+import { hexId } from "../peers/identity.js";
 import type { StatusRequest } from "./messages.js";
 
 /** The limit for each kind. Further URLs are ignored until one expires; callers repeat their requests. */
@@ -20,6 +21,8 @@ export class Callers {
   readonly #dialled = new Map<string, number>();
   readonly #strangers = new Map<string, number>();
   readonly #reached = new Map<string, number>();
+  /** The URLs in Raft's requests, by the sender's id in hexadecimal. */
+  readonly #senderUrls = new Map<string, string>();
 
   constructor(clock: Pick<Clock, "now">, keptMs: number, clusterName: string) {
     this.#clusterName = clusterName;
@@ -60,6 +63,19 @@ export class Callers {
 
   noteDial(headers: Readonly<Record<string, string>>): void {
     this.#note(this.#dialled, headers["x-peerurls"]?.split(",", 1)[0]);
+  }
+
+  /** It is called for every request of Raft to a running member, and serves only for messages to the operator. */
+  noteSender({ "x-server-from": id, "x-peerurls": urls }: Readonly<Record<string, string>>): void {
+    if (id === undefined || urls === undefined || id.length + urls.length > urlLengthMax) return;
+    if (this.#senderUrls.size >= urlsMax) this.#senderUrls.clear();
+    this.#senderUrls.set(id, urls);
+  }
+
+  /** The first URL that a member has given in its requests. */
+  urlOf(id: bigint): string | undefined {
+    const [url = ""] = this.#senderUrls.get(hexId(id))?.split(",", 1) ?? [];
+    return parseUrl(url).kind === "valid" ? url : undefined;
   }
 
   #note(times: Map<string, number>, url: string | undefined): void {

@@ -19,6 +19,11 @@ export function isFromToken(clusterName: string | undefined): boolean {
   return clusterName?.startsWith("token:") === true;
 }
 
+/** Whether the operator has told two clusters apart with `--initial-cluster-token`. Release 1.0.0 sends no name. */
+export function isNamedApart(ownName: string, otherName: string | undefined): boolean {
+  return (otherName ?? ownName) !== ownName && [ownName, otherName].some(isFromToken);
+}
+
 /** Whether a process has another name and another cluster id. Release 1.0.0 sends no name, which matches any. */
 export function isStranger(
   own: { readonly clusterName: string; readonly clusterId?: bigint | undefined },

@@ -12,6 +12,8 @@ import { type Contact, parseRequest, parseStatus, type Status, type StatusReques
 import { Redials } from "./redials.js";
 
 export const joinPath = "/members/join";
+/** The error of a contact that has refused the signature. */
+export const otherJoinToken = "it has another join token";
 
 const signatureHeader = "x-etcd-join-signature";
 const requestBytesMax = 4096;
@@ -64,7 +66,7 @@ export class StatusExchange {
         responseBytesMax,
       });
       if (status === 404) return { url, kind: "unmanaged" };
-      if (status === 403) return silent("it has another join token");
+      if (status === 403) return silent(otherJoinToken);
       if (status !== 200) return silent(`HTTP status ${status}`);
       if (!this.#isSigned(`response ${signature} ${textOf(body)}`, headers)) return silent("its signature is wrong");
       const parsed = parseStatus(textOf(body));

@@ -3,7 +3,8 @@
  * In a working quorum it only reports that.
  */
 
-import type { Rival } from "@etcd-ts/api/internal";
+import type { JoinMismatch, Rival } from "@etcd-ts/api/internal";
+import { shownUrl } from "@etcd-ts/cli/internal";
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { Timer } from "../env.js";
 import type { Member } from "../member/member.js";
@@ -12,6 +13,7 @@ import { founderUrls, listsAt } from "./addresses.js";
 import { judgeIdentity, type Verdict } from "./identity.js";
 import type { MemberMove } from "./member-move.js";
 import { type Contact, idOf } from "./messages.js";
+import { mismatchesOf } from "./mismatches.js";
 import { type OwnIdentity, requestOf } from "./own-identity.js";
 import { type JoinParts, longListenMs, type RunningMember } from "./parts.js";
 import { Poll } from "./poll.js";
@@ -74,6 +76,10 @@ export class IdentityWatch {
     return this.#rivals;
   }
 
+  get mismatches(): readonly JoinMismatch[] {
+    return mismatchesOf(this.#own, this.#poll.contacts);
+  }
+
   /**
    * Whether the member goes on although Raft's transport reports its removal: it is in a working quorum, the report
    * comes from a process that it does not believe, or a peer with a leader still lists it.
@@ -91,7 +97,8 @@ export class IdentityWatch {
   /**
    * Whether Raft must not get this message. Without the only voter no term begins and nobody leads, so such a message shows
    * its files to be an old copy, to which it has added entries of its own. As a follower it would acknowledge those as the
-   * leader's. Another leader also stops it, because what it acknowledges to clients from then on will be lost.
+   * leader's. Another leader also stops it, because what it acknowledges to clients from then on will be lost. An unrelated
+   * member with the same ids stops too, because its files are those that a copy from before the first entry would have.
    */
   rejects({ type, from, term }: Message): boolean {
     const member = this.#member;
@@ -101,10 +108,7 @@ export class IdentityWatch {
     const own = this.#ports.own();
     if (!isSoleVoter(own)) return false;
     if (isFromLeader && !own.removedIds.includes(from)) {
-      this.#ports.contradicted(
-        `its files seem to be an old copy: they make it the only voter, but member ${hexId(from)} leads its cluster; ` +
-          "if it stops like this again, move the data directory aside",
-      );
+      this.#ports.contradicted(describeOtherLeader(own.id, from, this.#parts.callers.urlOf(from)));
     }
     return true;
   }
@@ -222,6 +226,19 @@ export class IdentityWatch {
     }
     this.#rivals = rivals;
   }
+}
+
+function describeOtherLeader(ownId: bigint, leaderId: bigint, leaderUrl: string | undefined): string {
+  const leader = `member ${hexId(leaderId)}${leaderUrl === undefined ? "" : ` at ${shownUrl(leaderUrl)}`}`;
+  return (
+    `its files make it the only voter, but ${leader} leads a cluster that has the same id and counts this member in. ` +
+    "No data was deleted. There are two possible causes. " +
+    "(1) That cluster is unrelated, began with the same flags, such as the defaults, and lists a dead member at this address: " +
+    `run "etcdctl member remove ${hexId(ownId)}" in that cluster, or give this member another peer URL, and start it again. ` +
+    "(2) These files are an old copy from that cluster: start this member again. If it stops again, move its data directory " +
+    `and any --wal-dir aside, run "etcdctl member replace ${hexId(ownId)}" in that cluster, and start it with the settings ` +
+    "that this prints in place of the --join flags"
+  );
 }
 
 function reportsRemoval(contact: Contact): boolean {

@@ -1,6 +1,8 @@
 import { expect, test } from "vitest";
+import { otherJoinToken } from "./exchange.js";
 import { judgeIdentity, judgeLeaderlessCallers, latestCommitted } from "./identity.js";
 import { hasLeftLocalUrl } from "./member-move.js";
+import { mismatchesOf } from "./mismatches.js";
 import { rivalsOf } from "./rivals.js";
 
 const urlOf = (id) => `http://m${id}:1`;
@@ -145,6 +147,24 @@ test.each([
   ["a caller has removed one of three", {}, [{ ...removes, ...caller }], "current"],
   ["a caller has removed the sole voter", { voters: [1] }, [{ ...removes, ...caller }], "obsolete"],
   ["that caller has another name", { voters: [1] }, [{ ...removes, ...caller, clusterName: "x" }], "obsolete"],
+  [
+    "that caller has another cluster token",
+    { voters: [1] },
+    [{ ...removes, ...caller, clusterName: "token:x" }],
+    "current",
+  ],
+  [
+    "only the sole voter has a cluster token",
+    { voters: [1], clusterName: "token:x" },
+    [{ ...removes, ...caller, clusterName: "x" }],
+    "current",
+  ],
+  [
+    "that caller is of a release without names",
+    { voters: [1], clusterName: "token:x" },
+    [{ ...removes, ...caller }],
+    "obsolete",
+  ],
   ["that caller has no leader", { voters: [1] }, [{ ...removes, ...caller, hasLeader: false }], "current"],
   ["that caller was forced since", { voters: [1] }, [{ ...removes, ...caller, forceId: "f" }], "current"],
   ["both were forced before", { voters: [1], forceId: "f" }, [{ ...removes, ...caller, forceId: "f" }], "obsolete"],
@@ -206,4 +226,20 @@ test("a reason shows no password of a peer URL", () => {
     expect(reason).toContain("@m1:1");
     expect(reason).not.toContain("secret");
   }
+});
+
+const refusal = { kind: "silent", error: otherJoinToken };
+
+test.each([
+  ["refuses the token", refusal, "join-token"],
+  ["has another name", { clusterName: "x" }, "cluster-name"],
+  ["has the same name", { clusterName: "ours" }, undefined],
+  ["is of a release without names", earlier, undefined],
+  ["runs without --join", { kind: "unmanaged" }, undefined],
+  ["is down", { kind: "silent", error: "connection refused" }, undefined],
+  ["has left its URL to another cluster", { clusterName: "x", clusterId: "b" }, undefined],
+  ["has left its URL to another member", { clusterName: "x", id: 4, url: urlOf(2) }, undefined],
+  ["is not in the member table", { ...refusal, id: 4 }, undefined],
+])("the mismatch that a member reports of a peer that %s", (_, other, setting) => {
+  expect(mismatchesOf(self(), [peer(other)])).toEqual(setting === undefined ? [] : [{ memberId: "2", setting }]);
 });

@@ -58,6 +58,7 @@ export class MemberDuties {
       waitingFor: this.#reconciler.waitingFor,
       steps: steps.recent,
       rivals: this.#watch.rivals,
+      mismatches: this.#watch.mismatches,
       isMoving: this.#move.isPending || undefined,
     };
   }

@@ -12,6 +12,8 @@ export interface PeerPortHandlers {
   serveJoin(request: ServedRequest): void;
   /** Sees the other requests while there is no member, and gives the body of the response. */
   refuse(request: ServedRequest): string;
+  /** Sees the requests that the member gets. */
+  observe(request: ServedRequest): void;
 }
 
 export class SharedPeerPort {
@@ -29,7 +31,10 @@ export class SharedPeerPort {
       post: (request) => underlying.post(request),
       openStream: (request) => underlying.openStream(request),
       serve: async (url, handler) => {
-        this.#serveMember = handler;
+        this.#serveMember = (request) => {
+          handlers.observe(request);
+          handler(request);
+        };
         await this.listen(url);
         return { close: () => this.#close(url) };
       },

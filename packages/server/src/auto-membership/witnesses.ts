@@ -5,7 +5,7 @@
 
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import { listsAt, listsUrl, sharesUrl } from "./addresses.js";
-import { isStranger } from "./cluster-name.js";
+import { isNamedApart, isStranger } from "./cluster-name.js";
 import { type Claim, type Contact, claimAt, idOf, tableOf } from "./messages.js";
 import type { OwnIdentity } from "./own-identity.js";
 
@@ -15,6 +15,7 @@ export interface Witness extends Claim {
   readonly table: readonly ClusterMember[];
   readonly isRunning: boolean;
   readonly isStranger: boolean;
+  readonly clusterName?: string | undefined;
 }
 
 export function witnessesIn(own: OwnIdentity, contacts: readonly Contact[]): readonly Witness[] {
@@ -22,7 +23,7 @@ export function witnessesIn(own: OwnIdentity, contacts: readonly Contact[]): rea
     const claim = claimAt(contact);
     if (claim === undefined || claim.instance === own.instance) return [];
     const flags = { isRunning: contact.kind === "member", isStranger: isStranger(own, contact) };
-    return [{ ...claim, ...flags, url: contact.url, table: tableOf(claim) }];
+    return [{ ...claim, ...flags, url: contact.url, clusterName: contact.clusterName, table: tableOf(claim) }];
   });
 }
 
@@ -31,7 +32,9 @@ export function isBelieved(own: OwnIdentity, witness: Witness): boolean {
   if (!isSameCluster(own, witness)) return isKnown;
   if (isForcedApart(own, witness) && !mayFollow(own, witness)) return false;
   const isForcedSince = isForcedApart(own, witness) && witness.forceId !== "";
-  return isKnown || (isSoleVoter(own) && witness.hasLeader === true && !isForcedSince);
+  // Clusters that were begun without `--join` and with the same flags have the same ids.
+  const isNeighbour = isNamedApart(own.clusterName, witness.clusterName);
+  return isKnown || (isSoleVoter(own) && witness.hasLeader === true && !isForcedSince && !isNeighbour);
 }
 
 /**

@@ -40,6 +40,17 @@ export interface DatabaseFacts {
 /** The database is missing, or is an old state of this member's own. The log may be intact. */
 export class DatabaseBehindLogError extends BootstrapError {}
 
+/** The database names another log than the one that was found. */
+export class OtherLogError extends BootstrapError {
+  /** The message without its advice. */
+  readonly finding: string;
+
+  constructor(finding: string, advice?: string) {
+    super(withAdvice(finding, advice));
+    this.finding = finding;
+  }
+}
+
 export interface MatchingRecord {
   readonly mark: SnapshotMark;
   /** The segments that were read to find it. */
@@ -56,17 +67,15 @@ export async function findMatchingRecord(
 ): Promise<MatchingRecord> {
   const read: SegmentsRead = new Map();
   const last = await findLatestMark(env.disk, env.digest, directory, read);
-  const mismatch = (reason: string): Error => {
-    const finding = `${database.description} and write-ahead log ${directory} do not belong together: ${reason}`;
-    return new BootstrapError(withAdvice(finding));
-  };
+  const apart = `${database.description} and write-ahead log ${directory} do not belong together`;
+  const mismatch = (reason: string): Error => new BootstrapError(withAdvice(`${apart}: ${reason}`));
   const { index } = database.applied;
   // A first start that was cut short may have replaced its log before it could name the new one in the database.
   const hasBegun =
     index > 0 ||
     [...read.values()].some(({ records }) => records.some(({ record }) => record.type === RecordType.state));
   const otherOwner = !hasBegun ? undefined : describeOtherOwner(database.owner, read);
-  if (otherOwner !== undefined) throw mismatch(otherOwner);
+  if (otherOwner !== undefined) throw new OtherLogError(`${apart}: ${otherOwner}`);
   const mark = last.index <= index ? last : await earlierRecord(env, directory, { index, last, read });
   if (mark === undefined) {
     const error = mismatch(`the database has applied index ${index}, the log begins after index ${last.index}`);

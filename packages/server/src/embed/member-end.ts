@@ -78,7 +78,8 @@ export class MemberEnd {
     const error = new Error(reason ?? "the member has been permanently removed from the cluster");
     this.#cause = error;
     logger.log("warn", "server error", { error: error.message });
-    const advice = "automatic membership: this member stops; after a restart it waits for a place in the cluster";
+    const advice =
+      "automatic membership: this member stops; its next start checks whether it has a place in the cluster";
     logger.log("warn", rejoins ? advice : "data-dir used by this member must be removed");
     if (this.#options.onFailure !== undefined) this.#options.onFailure(error);
     else void this.#options.close().finally(() => process.exit(rejoins ? 1 : 0));

@@ -25,6 +25,16 @@ export const replaceOrForce: string =
   `${replace}; otherwise ${restore}, or accept the loss of committed writes with --force-new-cluster or ` +
   `--unsafe-rejoin; see ${guide}`;
 
+/** The way out when a member with `--join` finds another log in `walDir` than the one that its database names. */
+export function rejoinOrUnmount(walDir: string): string {
+  return (
+    "check that this member's device is mounted for --wal-dir. If it was missing at an earlier start, the member has " +
+    "rejoined with a new log, which the mount now hides. If the other members have a quorum, move the files in " +
+    `${walDir} elsewhere and start the member, which then rejoins by itself. Otherwise unmount the device and start ` +
+    `the member on the hidden log; see ${guide}`
+  );
+}
+
 /** The way out when CURRENT does not name any of the databases `names` in the directory `member`. */
 export function pointCurrent(member: string, names: readonly string[]): string {
   if (names.length === 0) return replaceOrRestore;
