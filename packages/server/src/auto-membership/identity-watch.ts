@@ -236,7 +236,7 @@ function describeOtherLeader(ownId: bigint, leaderId: bigint, leaderUrl: string 
     "(1) That cluster is unrelated, began with the same flags, such as the defaults, and lists a dead member at this address: " +
     `run "etcdctl member remove ${hexId(ownId)}" in that cluster, or give this member another peer URL, and start it again. ` +
     "(2) These files are an old copy from that cluster: start this member again. If it stops again, move its data directory " +
-    `and any --wal-dir aside, run "etcdctl member replace ${hexId(ownId)}" in that cluster, and start it with the settings ` +
+    `and the files in any --wal-dir elsewhere, run "etcdctl member replace ${hexId(ownId)}" in that cluster, and start it with the settings ` +
     "that this prints in place of the --join flags"
   );
 }

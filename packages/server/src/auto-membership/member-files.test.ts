@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { expect, test } from "vitest";
 import { segmentName } from "../storage/wal/names.js";
@@ -23,12 +23,33 @@ test("a lock is no member's file, and a damaged log is a log of no known cluster
     expect(await loggedClusterId(env, { dataDir })).toBeUndefined();
   }));
 
-test.each(["log", "log/"])("the separate log %s replaces the one set aside before, and a repeat keeps it", (name) =>
+const segments = [segmentName(0, 0), segmentName(1, 5)];
+
+test.each(["device", "link", "link/"])("the log in %s replaces the one set aside before, on its own device", (name) =>
   withDirectory(async (root) => {
-    for (const path of ["data/member/CURRENT", "log/new", "log.set-aside/old"]) create(`${root}/${path}`);
+    create(`${root}/data/member/CURRENT`);
+    for (const path of [...segments, "lost+found/x", "set-aside/old"]) create(`${root}/device/${path}`);
+    symlinkSync(`${root}/device`, `${root}/link`);
     for (let i = 0; i < 2; i++) await setAside(env.disk, { dataDir: `${root}/data`, walDir: `${root}/${name}` });
-    expect(readdirSync(root)).toEqual(["data", "log.set-aside"]);
-    expect(readdirSync(`${root}/log.set-aside`)).toEqual(["new"]);
+    expect(readdirSync(root)).toEqual(["data", "device", "link"]);
+    expect(readdirSync(`${root}/link`)).toEqual(["lost+found", "set-aside"]);
+    expect(readdirSync(`${root}/device/set-aside`)).toEqual(segments);
     expect(readdirSync(`${root}/data/set-aside/member`)).toContain("CURRENT");
   }),
 );
+
+test.each([1, 2])("a move that was cut short after %i of two segments is completed", (count) =>
+  withDirectory(async (root) => {
+    for (const [index, name] of segments.entries())
+      create(`${root}/log/${index < count ? "set-aside.tmp/" : ""}${name}`);
+    await setAside(env.disk, { dataDir: `${root}/data`, walDir: `${root}/log` });
+    expect([readdirSync(`${root}/log`), readdirSync(`${root}/log/set-aside`)]).toEqual([["set-aside"], segments]);
+  }),
+);
+
+test("a --wal-dir without a log is left alone", () =>
+  withDirectory(async (root) => {
+    create(`${root}/log/notes.txt`);
+    await setAside(env.disk, { dataDir: `${root}/data`, walDir: `${root}/log` });
+    expect(readdirSync(`${root}/log`)).toEqual(["notes.txt"]);
+  }));

@@ -11,6 +11,9 @@ import { Wal } from "../storage/wal/wal.js";
 
 type Directories = Pick<MemberConfig, "dataDir" | "walDir">;
 
+/** These names in a log's directory belong to the file system, or to a log that was set aside. */
+const keptNames = /^(\.|lost\+found$|set-aside(\.tmp)?$)/;
+
 /** `leftovers` means that there are files of a member, but no write-ahead log. */
 export async function memberFiles(disk: Disk, { dataDir, walDir }: Directories): Promise<"log" | "leftovers" | "none"> {
   if (await Wal.exists(disk, walDir ?? `${dataDir}/member/wal`)) return "log";
@@ -40,27 +43,34 @@ export async function loggedClusterId(
 }
 
 /**
- * Moves the files to `DATA_DIR/set-aside`, and a separate log to `WAL_DIR.set-aside`, in place of any that were set
+ * Moves the files to `DATA_DIR/set-aside`, and a separate log to `WAL_DIR/set-aside`, in place of any that were set
  * aside earlier. It may be repeated after a crash. Returns the new data directory.
  */
 export async function setAside(disk: Disk, { dataDir, walDir }: Directories): Promise<string> {
   const [member, target] = [`${dataDir}/member`, `${dataDir}/set-aside`];
   const hasFiles = (await disk.list(member)).length > 0;
   if (hasFiles) await checkUnused(disk, dataDir);
-  if (walDir !== undefined) {
-    const log = walDir.replace(/\/+$/, "");
-    if ((await disk.list(log)).length > 0) {
-      await disk.remove(`${log}.set-aside`);
-      await disk.rename(log, `${log}.set-aside`);
-    }
-    await disk.syncDirectory(log.includes("/") ? log.slice(0, log.lastIndexOf("/")) || "/" : ".");
-  }
+  if (walDir !== undefined) await setLogAside(disk, walDir.replace(/\/+$/, ""));
   if (hasFiles) await disk.remove(target);
   await disk.makeDirectory(target);
   if (hasFiles) await disk.rename(member, `${target}/member`);
   await disk.syncDirectory(target);
   await disk.syncDirectory(dataDir);
   return target;
+}
+
+/** The directory itself stays, because it may be a mount point or a symbolic link, or have a parent that is read-only. */
+async function setLogAside(disk: Disk, directory: string): Promise<void> {
+  const [target, collecting] = [`${directory}/set-aside`, `${directory}/set-aside.tmp`];
+  if (!(await Wal.exists(disk, directory)) && !(await disk.exists(collecting))) return;
+  await disk.makeDirectory(collecting);
+  for (const name of await disk.list(directory)) {
+    if (!keptNames.test(name)) await disk.rename(`${directory}/${name}`, `${collecting}/${name}`);
+  }
+  await disk.syncDirectory(collecting);
+  await disk.remove(target);
+  await disk.rename(collecting, target);
+  await disk.syncDirectory(directory);
 }
 
 async function checkUnused(disk: Disk, dataDir: string): Promise<void> {

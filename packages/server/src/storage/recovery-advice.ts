@@ -18,7 +18,7 @@ export const replaceOrKeepDatabase: string =
 /** An I/O error may pass, so only the operator gives the files up. */
 const retryOrReplace =
   "check the disk and start the member again. If the error stays, a member with --join rejoins a cluster that has a " +
-  `quorum once you move its data directory and any --wal-dir aside. In other cases: ${replaceOrKeepDatabase}`;
+  `quorum once you move its data directory and the files in any --wal-dir elsewhere. In other cases: ${replaceOrKeepDatabase}`;
 
 /** The way out when the data is consistent, but the member has forgotten what it told the others. */
 export const replaceOrForce: string =
