@@ -39,7 +39,10 @@ export function heldCopyFindings({ members }: ClusterReport): readonly IdentityF
     .map((member) => ({ kind: "copyHeld", member }));
 }
 
-/** Both sides of a mismatch may report it. The member that differs from the most others is named, and of equals a follower. */
+/**
+ * Either side of a mismatch may report it. The member that differs from the most others is named. Of equals it is one
+ * that is reported and does not report, such as an earlier release, and then a follower.
+ */
 export function joinMismatchFindings(report: ClusterReport): readonly IdentityFinding[] {
   const leader = leaderOf(report);
   // A refused token proves nothing of a member that is down, because another process may have its address.
@@ -55,9 +58,10 @@ function mismatchesAmong(
 ): readonly IdentityFinding[] {
   const reports = ({ probe }: ReportedMember, { id }: ReportedMember): boolean =>
     probe.view?.autoMembership?.mismatches?.some((each) => each.memberId === id && each.setting === setting) === true;
+  const reportCount = (member: ReportedMember): number => members.filter((other) => reports(member, other)).length;
   const [first] = members
     .map((member) => ({ member, others: members.filter((other) => reports(member, other) || reports(other, member)) }))
-    .sort((a, b) => b.others.length - a.others.length);
+    .sort((a, b) => b.others.length - a.others.length || reportCount(a.member) - reportCount(b.member));
   if (first === undefined || first.others.length === 0) return [];
   const rest = members.filter((member) => member !== first.member);
   return [{ kind: "joinMismatch", setting, ...first }, ...mismatchesAmong(rest, setting)];

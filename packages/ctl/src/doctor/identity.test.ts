@@ -155,6 +155,8 @@ test.each([
   expectOnly([up("1", from("3")), up("2", from("3")), up("3", from("1", "2"))], "m3", "m2, m1");
   expectOnly([up("1", from("3")), up("2"), up("3")], "m3", "m1");
   expectOnly([up("1", from("2", "3")), up("2"), up("3")], "m1", "m2, m3");
+  expectOnly([up("1"), up("2", from("1")), up("3")], "m1", "m2");
+  expectOnly([up("1", from("2")), up("2", from("1")), up("3", {})], "m2", "m1");
   expectOnly([up("1", {}), up("2"), up("3", from("2"))], "m2", "m3");
 });
 

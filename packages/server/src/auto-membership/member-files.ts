@@ -68,6 +68,7 @@ async function setLogAside(disk: Disk, directory: string): Promise<void> {
     if (!keptNames.test(name)) await disk.rename(`${directory}/${name}`, `${collecting}/${name}`);
   }
   await disk.syncDirectory(collecting);
+  await disk.syncDirectory(directory);
   await disk.remove(target);
   await disk.rename(collecting, target);
   await disk.syncDirectory(directory);
