@@ -18,12 +18,22 @@ export const replaceOrKeepDatabase: string =
 /** An I/O error may pass, so only the operator gives the files up. */
 const retryOrReplace =
   "check the disk and start the member again. If the error stays, a member with --join rejoins a cluster that has a " +
-  `quorum once you move its data directory and any --wal-dir aside. In other cases: ${replaceOrKeepDatabase}`;
+  `quorum once you move its data directory and the files in any --wal-dir elsewhere. In other cases: ${replaceOrKeepDatabase}`;
 
 /** The way out when the data is consistent, but the member has forgotten what it told the others. */
 export const replaceOrForce: string =
   `${replace}; otherwise ${restore}, or accept the loss of committed writes with --force-new-cluster or ` +
   `--unsafe-rejoin; see ${guide}`;
+
+/** The way out when a member with `--join` finds another log in `walDir` than the one that its database names. */
+export function rejoinOrUnmount(walDir: string): string {
+  return (
+    "check that this member's device is mounted for --wal-dir. If it was missing at an earlier start, the member has " +
+    "rejoined with a new log, which the mount now hides. If the other members have a quorum, move the files in " +
+    `${walDir} elsewhere and start the member, which then rejoins by itself. Otherwise unmount the device and start ` +
+    `the member on the hidden log; see ${guide}`
+  );
+}
 
 /** The way out when CURRENT does not name any of the databases `names` in the directory `member`. */
 export function pointCurrent(member: string, names: readonly string[]): string {
