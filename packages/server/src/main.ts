@@ -14,7 +14,6 @@ import type { Env } from "./env.js";
 import type { NodeEnv } from "./platform/env.js";
 import { blockingCalls, offLoopCalls } from "./platform/file-calls.js";
 import { fileThreads } from "./platform/file-threads.js";
-import { setHeapGrowth } from "./platform/heap-growth.js";
 import { defaultHost } from "./platform/host.js";
 import { endBySignal, killIfLogBlocksExit } from "./platform/log/exit.js";
 import { printText } from "./platform/log/writers.js";
@@ -138,10 +137,12 @@ async function run(config: MemberConfig, env: NodeEnv): Promise<void> {
   env.process.onSignal("SIGINT", () => stop("SIGINT"));
   try {
     const { startMember } = await import("./embed/embed.js");
-    const { limitGarbage } = await import("./platform/garbage-limit.js");
+    const { limitGarbage, v8Heap } = await import("./platform/garbage-limit.js");
+    const { controlHeapGrowth } = await import("./platform/heap-growth.js");
     const memoryBytes = config.memoryLimitBytes || memoryLimits().totalBytes;
-    setHeapGrowth(memoryBytes);
-    limitGarbage(memoryBytes);
+    const heap = v8Heap();
+    controlHeapGrowth(heap, memoryBytes);
+    limitGarbage(heap, memoryBytes);
     env.disk.calls = blockingCalls;
     const onOpened = (): void => {
       env.disk.calls = offLoopCalls;

@@ -6,6 +6,7 @@
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { nodeChunkPool, setTimeout } from "@etcd-ts/grpc/internal";
+import { setV8Flags } from "./v8-flags.js";
 
 const mebibyte = 1 << 20;
 /**
@@ -15,8 +16,6 @@ const mebibyte = 1 << 20;
 const reservedBytes = 160 * mebibyte;
 /** What V8's young generation grows to under load on a large machine. */
 const youngBytesMax = 48 * mebibyte;
-/** That of Node 24, the newest that is known to have the flag for the young generation. */
-const v8MajorMax = 13;
 /** Growth between two collections. Without it, memory that is in use would be collected again and again. */
 const growthBytesMin = 8 * mebibyte;
 /** A collection stops the event loop for a time that grows with the heap. A larger one is left to V8. */
@@ -34,8 +33,12 @@ export interface Heap {
   /** `totalBytes` includes buffers and garbage; `objectBytes` is what a collection has to visit at most. */
   measure(): { readonly totalBytes: number; readonly objectBytes: number };
   collect(): void;
-  /** Keeps the young generation at its present size. */
+  /** Collects unless the pause would be long. */
+  collectIfSmall(): void;
+  /** Keeps the young generation at its present size from now on. */
   stopYoungGrowth(): void;
+  /** Has no effect after `stopYoungGrowth`. */
+  allowYoungGrowth(isAllowed: boolean): void;
 }
 
 export class GarbageLimit {
@@ -93,9 +96,9 @@ export function countReceivedBytes(bytes: number): void {
 }
 
 /** The limit holds for the rest of the process's life, which it does not prolong. */
-export function limitGarbage(memoryBytes: number): void {
+export function limitGarbage(heap: Heap, memoryBytes: number): void {
   if (process.versions["bun"] !== undefined) return;
-  const limit = new GarbageLimit(v8Heap(), memoryBytes);
+  const limit = new GarbageLimit(heap, memoryBytes);
   processLimit = limit;
   const check = (): void => void setTimeout(check, Math.ceil(limit.check())).unref();
   check();
@@ -105,6 +108,7 @@ type Collector = (options?: { readonly type: "minor" }) => void;
 
 export function v8Heap(): Heap {
   let collector: Collector | undefined;
+  let isYoungFixed = false;
   return {
     measure() {
       const heap = getHeapStatistics();
@@ -118,9 +122,15 @@ export function v8Heap(): Heap {
       // Another thread frees the buffers, and a second collection waits for it.
       collector({ type: "minor" });
     },
+    collectIfSmall() {
+      if (this.measure().objectBytes <= heapBytesMax) this.collect();
+    },
     stopYoungGrowth() {
-      // It is set each time, because V8 resets it when a thread starts.
-      if (Number.parseInt(process.versions.v8, 10) <= v8MajorMax) setFlagsFromString("--semi-space-growth-factor=1");
+      isYoungFixed = true;
+      this.allowYoungGrowth(false);
+    },
+    allowYoungGrowth(isAllowed) {
+      setV8Flags([`--semi-space-growth-factor=${isAllowed && !isYoungFixed ? 2 : 1}`]);
     },
   };
 }

@@ -1,33 +1,88 @@
 /**
- * A V8 flag that the `etcd` program sets first. V8 counts buffers against the limit of its heap, but derives that limit
- * from the heap's own growth, which is slow in a member. It then marks the whole heap after every few megabytes of values.
- * docs/internals/startup.md says how to compare.
+ * Lets V8's heap grow only while collections are frequent, so that memory is spent only where it saves time. The `etcd`
+ * program runs this; an embedded member does not. docs/internals/startup.md has the reasons.
  */
 
-import { setFlagsFromString } from "node:v8";
+import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from "node:perf_hooks";
+import { setTimeout } from "@etcd-ts/grpc/internal";
+import type { Heap } from "./garbage-limit.js";
+import { hasV8Flag, setV8Flags, v8Major } from "./v8-flags.js";
 
-const flag = "heap-growing-percent";
-/** The heap may grow to four times its live size, which is the largest factor that V8 chooses by itself. */
-const growthPercent = 300;
+/** The young generation may grow while so many of its collections take less than a second. */
+const minorCountMax = 40;
+/** The old generation gets more room after so many full collections in a second. */
+const majorCountMax = 2;
+/** It loses that room after a period with fewer than `majorCountMax` full collections. */
+const calmMs = 10_000;
 /** With less memory the collections are worth their time. */
 const memoryBytesMin = 2 ** 30;
-/** That of Node 20. No gain has been measured with later versions. */
+/** That of Node 20. No gain from more room has been measured with later versions. */
 const v8MajorMax = 11;
 
-export interface Runtime {
-  readonly versions: Readonly<Record<string, string | undefined>>;
-  readonly execArgv: readonly string[];
+export interface GrowthPorts extends Pick<Heap, "collectIfSmall"> {
+  allowYoungGrowth(isAllowed: boolean): void;
+  /** Absent if V8 should always decide, or the operator has. */
+  readonly giveOldRoom: ((hasRoom: boolean) => void) | undefined;
+  setTimer(delayMs: number, callback: () => void): void;
 }
 
-/** The flag for a member with this memory limit; undefined if V8 should decide, or the operator has. */
-export function heapGrowthFlag(memoryBytes: number, { versions, execArgv }: Runtime): string | undefined {
-  const isKnown = versions["bun"] === undefined && Number.parseInt(versions["v8"] ?? "", 10) <= v8MajorMax;
-  const isGiven = execArgv.some((argument) => argument.replaceAll("_", "-").startsWith(`--${flag}`));
-  return isKnown && !isGiven && memoryBytes >= memoryBytesMin ? `--${flag}=${growthPercent}` : undefined;
+export class HeapGrowth {
+  readonly #ports: GrowthPorts;
+  #secondBeganMs = Number.NEGATIVE_INFINITY;
+  #minorCount = 0;
+  #majorCount = 0;
+  /** The full collections of the current period, while the old generation has room. */
+  #roomyMajorCount: number | undefined;
+
+  constructor(ports: GrowthPorts) {
+    this.#ports = ports;
+  }
+
+  collected(kind: "minor" | "major", atMs: number): void {
+    if (atMs - this.#secondBeganMs >= 1000) {
+      // It is set each time, because V8 resets it when a thread starts.
+      this.#ports.allowYoungGrowth(false);
+      this.#secondBeganMs = atMs;
+      this.#minorCount = 0;
+      this.#majorCount = 0;
+    }
+    if (kind === "minor") {
+      if (++this.#minorCount === minorCountMax) this.#ports.allowYoungGrowth(true);
+    } else if (this.#roomyMajorCount !== undefined) this.#roomyMajorCount++;
+    else if (++this.#majorCount === majorCountMax && this.#ports.giveOldRoom !== undefined) {
+      this.#ports.giveOldRoom(true);
+      this.#beginPeriod();
+    }
+  }
+
+  #beginPeriod(): void {
+    this.#roomyMajorCount = 0;
+    this.#ports.setTimer(calmMs, () => {
+      if ((this.#roomyMajorCount ?? 0) >= majorCountMax) return this.#beginPeriod();
+      this.#roomyMajorCount = undefined;
+      this.#ports.giveOldRoom?.(false);
+      // V8 sets its next limit only at a full collection.
+      this.#ports.collectIfSmall();
+    });
+  }
 }
 
-/** To be called once, after the program's code is loaded: V8 rejects a code cache that was made under other flags. */
-export function setHeapGrowth(memoryBytes: number): void {
-  const setting = heapGrowthFlag(memoryBytes, process);
-  if (setting !== undefined) setFlagsFromString(setting);
+/** For the rest of the process's life, which it does not prolong. */
+export function controlHeapGrowth(heap: Heap, memoryBytes: number): void {
+  if (v8Major === undefined) return;
+  const mayGiveRoom = v8Major <= v8MajorMax && memoryBytes >= memoryBytesMin && !hasV8Flag("heap-growing-percent");
+  const growth = new HeapGrowth({
+    allowYoungGrowth: (isAllowed) => heap.allowYoungGrowth(isAllowed),
+    // Four times the live size is the largest factor that V8 chooses by itself.
+    giveOldRoom: mayGiveRoom ? (hasRoom) => setV8Flags([`--heap-growing-percent=${hasRoom ? 300 : 0}`]) : undefined,
+    collectIfSmall: () => heap.collectIfSmall(),
+    setTimer: (delayMs, callback) => void setTimeout(callback, delayMs).unref(),
+  });
+  new PerformanceObserver((list) => {
+    for (const entry of list.getEntries()) {
+      const { kind } = (entry as { readonly detail?: unknown }).detail as NodeGCPerformanceDetail;
+      if (kind === constants.NODE_PERFORMANCE_GC_MINOR) growth.collected("minor", entry.startTime);
+      else if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) growth.collected("major", entry.startTime);
+    }
+  }).observe({ type: "gc" });
 }
