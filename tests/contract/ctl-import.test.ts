@@ -6,6 +6,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { pipeline } from "node:stream/promises";
 import { promisify } from "node:util";
 import { EtcdError } from "@etcd-ts/api";
 import { EtcdClient, KvClient } from "@etcd-ts/client";
@@ -111,7 +112,10 @@ test.each([
   ["--prefix=/p/", exportOf(), 3, "contains no keys"],
   ["--prefix=/p/", exportOf(one).slice(0, -2), 3, "line 1: The JSON is incomplete"],
   ["--prefix=/p/", exportOf(one, { ...one, value: "2" }), 3, "The key /p/a appears earlier"],
-  ["--prefix=/p/", exportOf(one, { ...one, key: "/q" }), 3, "outside --prefix=/p/: /q"],
+  ["--prefix=/p/", exportOf(one, { ...one, key: "/q" }), 3, "outside --prefix=/p/: /q. Nothing"],
+  ["--prefix=/p/", '{"keys":[\n<<<<<<< HEAD\n', 3, "line 2: Invalid JSON at `<<<<<<< HEAD`. Nothing"],
+  ["--prefix=/p/", '{"keys":[{"kty":"RSA"}]}', 3, "If it is plain JSON, add --format=json."],
+  ["--prefix=/p/", '{"/p/kept":"2"}', 3, "would replace /p/kept by /p//p/kept"],
   ["--prefix=/p/", '{"header":{"revision":3},"kvs":[{"key":"L3AvYQ==","value":"MQ=="}],"more":true}', 3, "--limit"],
   ["--prefix=/p", exportOf(one), 3, "would also remove /pear"],
   ["--prefix=", "a=1\n", 128, "needs a --prefix"],
@@ -131,6 +135,41 @@ test.each([
 test("--delete warns of a YAML file that ends within a line", async () => {
   expect((await ctl("import - --prefix=/p/ --delete", "a: 1\nb: 2")).error).toContain("cut short");
   expect((await ctl("import - --prefix=/p/ --delete", "a: 1\nb: 2\n")).error).toBe("");
+});
+
+test("names that repeat the prefix get a warning, and are written if they replace no key", async () => {
+  await client.kv.put("p/old", "1");
+  expect(await ctl("import - --prefix=p --delete --apply", "p:\n  a: 1\n")).toMatchObject({
+    exit: 0,
+    error: expect.stringContaining("twice, as in p/p/a."),
+  });
+  expect(await stored()).toEqual({ "p/p/a": "1" });
+  expect((await ctl("import - --prefix=p", "p:\n  a: 1\nb: 2\n")).error).toBe("");
+  expect((await ctl("import - --prefix=p/", (await ctl("export p/")).out)).error).toBe("");
+});
+
+test("standard input is read only up to the size limit", async () => {
+  const child = spawn(process.execPath, [join(repository, "bin/etcdctl"), "import", "-"]);
+  const megabyte = Buffer.alloc(1024 * 1024, "a");
+  const sent = pipeline(Array(300).fill(megabyte), child.stdin).catch(() => "closed early");
+  const [error, [exit]] = await Promise.all([text(child.stderr), once(child, "exit")]);
+  expect([exit, error, await sent]).toEqual([3, expect.stringContaining("larger than 256 MB"), "closed early"]);
+});
+
+test("an old export does not take a key from the lease that holds it now", async () => {
+  const [former, present] = [await client.lease.grant(600), await client.lease.grant(600)];
+  await client.kv.put("/p/leader", "former", { lease: former.id });
+  await client.kv.put("/p/port", "1");
+  const { out: file } = await ctl("export /p/");
+  await client.kv.put("/p/leader", "present", { lease: present.id });
+  await client.kv.put("/p/port", "2");
+  expect((await ctl("import - --prefix=/p/ --delete --apply", file)).out).toContain(
+    "! /p/leader  (skipped, because another lease holds it now)\n0 to create, 1 to change, 0 to delete, 1 skipped,",
+  );
+  expect(await stored()).toEqual({ "/p/leader": "present", "/p/port": "1" });
+  await client.kv.delete("/p/leader");
+  await ctl("import - --apply", file);
+  expect((await client.kv.get("/p/leader")).kvs[0]?.lease).toBe(former.id);
 });
 
 test("a key keeps its lease, and one whose lease has ended is written only on request", async () => {

@@ -10,8 +10,8 @@ export interface Io {
   error(text: string): void;
   /** Where progress may be shown: standard error, when it is a terminal. */
   readonly terminal: Terminal | undefined;
-  /** All of standard input. */
-  readInput(): Promise<Uint8Array>;
+  /** All of standard input. With `bytesMax`, it may stop reading as soon as it has more than that. */
+  readInput(bytesMax?: number): Promise<Uint8Array>;
   /** Standard input line by line, without the line feeds. */
   lines(): AsyncIterableIterator<string>;
   /** A password, without showing it where there is a terminal. The prompt goes to standard output unless told. */

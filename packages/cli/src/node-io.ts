@@ -4,7 +4,6 @@ import { spawn } from "node:child_process";
 import { writeSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
-import { buffer } from "node:stream/consumers";
 import type { Io, ProgramFailure } from "./command.js";
 import { ExitError, fileErrorText } from "./exit.js";
 import { quote } from "./go-text.js";
@@ -28,7 +27,7 @@ export function nodeIo(): Io {
         ? { columns: stderr.columns || 80, write: (text: string) => writeAll(2, text) }
         : undefined;
     },
-    readInput: () => buffer(process.stdin),
+    readInput,
     lines: inputLines,
     readPassword: async (prompt, promptOn) => {
       const fd = promptOn === "error" ? 2 : 1;
@@ -44,6 +43,17 @@ export function nodeIo(): Io {
     interruption,
     execute,
   };
+}
+
+async function readInput(bytesMax = Number.POSITIVE_INFINITY): Promise<Uint8Array> {
+  const chunks: Buffer[] = [];
+  let length = 0;
+  for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
+    chunks.push(chunk);
+    length += chunk.length;
+    if (length > bytesMax) break;
+  }
+  return Buffer.concat(chunks);
 }
 
 /** What a shell reports of a program that SIGPIPE has ended, as it ends Go's tools. */

@@ -26,7 +26,7 @@ export function toCurrentIo(io: Io): CurrentIo {
     },
     out: (text) => io.out(text),
     error: (text) => io.error(text),
-    readInput: () => io.readInput(),
+    readInput: (bytesMax) => io.readInput(bytesMax),
     lines: () => io.lines(),
     readPassword: (prompt, promptOn) => io.readPassword(prompt, promptOn),
     interruption: () => io.interruption(),

@@ -63,6 +63,10 @@ export const transferWords = {
       yamlTooLarge: "YAML 文件超过 10 MB。请拆分文件，或转换为 JSON。",
       expandsTooFar: "文件嵌套过深，或别名重复的内容过多。",
       notAssignment: "应为 NAME=value，或以 # 开头的注释。",
+      trailingComma: "JSON 的最后一项之后不能有逗号。请删除它。",
+      missingComma: "行尾缺少逗号。",
+      jsonComment: "JSON 不允许注释。请删除该注释。",
+      ttlWithoutLease: '字段 "ttl" 只用于描述导出的 "lease"。如需新建会过期的键，请使用 etcdctl put --ttl。',
     },
   ),
   importFieldProblems: both(importWords.importFieldProblems, {

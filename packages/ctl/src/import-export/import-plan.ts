@@ -8,14 +8,14 @@ import { keysIn } from "../transfer/keys-in.js";
 import type { ImportOptions } from "./import-options.js";
 import { counted, keyText, listed, valueText, writeLine } from "./import-text.js";
 import { withProgress } from "./progress.js";
-import { type Input, refusal } from "./read-input.js";
+import { type Input, refusal, repeatPrefix } from "./read-input.js";
 
 /** Each list is in the order of the keys. */
 export interface Plan {
   readonly writes: readonly Planned[];
   readonly deletions: readonly Deletion[];
-  /** These keys name a lease that does not exist. */
-  readonly skipped: readonly ByteText[];
+  /** These entries name a lease that does not exist, or their keys have another lease now. */
+  readonly skipped: readonly Planned[];
   /** These keys are not in the file, but have a lease. */
   readonly spared: readonly ByteText[];
   readonly unchangedCount: number;
@@ -36,14 +36,20 @@ export async function makePlan(io: Io, cluster: Cluster, input: Input, options: 
   const planned = await withProgress(io, "Comparing", (show) =>
     planImport(cluster, entries, signal, (count) => show(count, entries.length)),
   );
-  const writes = entriesToWrite(planned, options.policy);
+  const writes = entriesToWrite(planned, options.policy).filter((each) => !hasOtherLease(each));
   const written = new Set(writes);
   return {
     writes,
-    skipped: planned.filter((each) => !written.has(each)).map(({ key }) => key),
+    skipped: planned.filter((each) => !written.has(each)),
     unchangedCount: entries.length - planned.length,
     ...(options.deletes ? await findOthers(io, cluster, input) : { deletions: [], spared: [] }),
   };
+}
+
+/** An old export must not hand a lock or a leader's key back to a former owner whose lease is still alive. */
+function hasOtherLease({ lease, isLeaseMissing, current }: Planned): boolean {
+  if (lease === undefined || isLeaseMissing || current === undefined) return false;
+  return current.lease !== "0" && current.lease !== lease.id;
 }
 
 async function findOthers(
@@ -71,6 +77,11 @@ async function findOthers(
     const cause = `All keys of the file are under ${keyText(folder)}, but --delete would also remove ${listed(neighbours)}.`;
     throw refusal(`--prefix=${keyText(prefix)}`, `${cause} Use --prefix=${keyText(folder)} to keep them.`);
   }
+  const replaced = repeatPrefix(entries, prefix) ? deletions.find(({ key }) => inFile.has(prefix + key)) : undefined;
+  if (replaced !== undefined) {
+    const cause = `--delete would replace ${keyText(replaced.key)} by ${keyText(prefix + replaced.key)}.`;
+    throw refusal(`--prefix=${keyText(prefix)}`, `${cause} Remove the prefix from the names in the file.`);
+  }
   return { deletions, spared };
 }
 
@@ -80,8 +91,12 @@ export function* planLines(plan: Plan, options: ImportOptions): Generator<string
   for (const entry of writes) yield writeLine(entry, options);
   for (const { key, shownValue } of deletions) yield `- ${keyText(key)}${options.hidesValues ? "" : `  ${shownValue}`}`;
   const why = options.policy === "grant" ? " and the file has no TTL for it" : "";
-  for (const key of skipped)
-    yield `! ${keyText(key)}  (skipped, because its lease does not exist${why}; see --missing-leases)`;
+  for (const { key, isLeaseMissing } of skipped) {
+    const cause = isLeaseMissing
+      ? `its lease does not exist${why}; see --missing-leases`
+      : "another lease holds it now";
+    yield `! ${keyText(key)}  (skipped, because ${cause})`;
+  }
   for (const key of spared) yield `! ${keyText(key)}  (not deleted, because it has a lease)`;
   const created = createdCount(writes);
   const totals = [`${created} to create`, `${writes.length - created} to change`];

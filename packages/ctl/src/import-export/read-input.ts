@@ -28,7 +28,7 @@ export async function readInput(io: Io, options: ImportOptions): Promise<Input> 
   const [typed, separator] = [encodeText(options.prefix), encodeText(options.separator)];
   const destination = { prefix: asFolder(typed, separator), separator: separator || "/" };
   try {
-    const bytes = path === "-" ? await io.readInput() : await readFile(path);
+    const bytes = path === "-" ? await io.readInput(fileBytesMax) : await readFile(path);
     if (bytes.length > fileBytesMax) throw new ImportError({ kind: "tooLarge" });
     const file = await readImport({ name: basename(path), bytes }, format, destination, () => import("yaml"));
     // For an export the prefix means what it meant for `etcdctl export`.
@@ -37,18 +37,19 @@ export async function readInput(io: Io, options: ImportOptions): Promise<Input> 
     if (outside.length > 0) {
       throw refusal(
         name,
-        `An export keeps its key names, and these are outside --prefix=${keyText(prefix)}: ${listed(outside)}`,
+        `An export keeps its key names, and these are outside --prefix=${keyText(prefix)}: ${listed(outside)}.`,
       );
     }
     if (file.isPartial && deletes) throw refusal(name, `${partial} --delete would remove the rest.`);
-    for (const warning of warningsOf(file, bytes, options)) io.error(`Warning: ${warning}\n`);
+    for (const warning of warningsOf(file, bytes, prefix, options)) io.error(`Warning: ${warning}\n`);
     return { entries: file.entries.toSorted((a, b) => (a.key < b.key ? -1 : 1)), prefix, separator };
   } catch (error) {
     if (!(error instanceof ImportError)) throw error;
-    throw refusal(
-      error.line === undefined ? name : `${name}, line ${error.line}`,
-      problemText(error.problem, importWords),
-    );
+    const { line, problem } = error;
+    // Plain JSON with a list named "keys", such as a set of web keys, looks like a faulty export.
+    const mayBePlain = format === undefined && (problem.kind === "unknownField" || problem.kind === "notEntry");
+    const hint = mayBePlain ? " The file was read as an export. If it is plain JSON, add --format=json." : "";
+    throw refusal(line === undefined ? name : `${name}, line ${line}`, problemText(problem, importWords) + hint);
   }
 }
 
@@ -56,6 +57,11 @@ const partial = "etcdctl get stopped at its --limit, so the file holds only a pa
 
 export function refusal(place: string, cause: string): ExitError {
   return new ExitError(ExitCode.invalidInput, `${place}: ${cause} Nothing was changed.`);
+}
+
+/** Returns true if all keys begin with the prefix twice, as when a plain file has whole key names. */
+export function repeatPrefix(entries: readonly Entry[], prefix: ByteText): boolean {
+  return prefix !== "" && entries.every(({ key }) => key.startsWith(prefix + prefix));
 }
 
 /** It stops one byte beyond the limit, because a pipe or a device has no size to ask for. */
@@ -67,10 +73,19 @@ async function readFile(path: string): Promise<Uint8Array> {
   }
 }
 
-function warningsOf(file: ReadImport, bytes: Uint8Array, { deletes }: ImportOptions): readonly string[] {
-  const { format, caveats = [], isPartial, jsonValueCount } = file;
+function warningsOf(
+  file: ReadImport,
+  bytes: Uint8Array,
+  prefix: ByteText,
+  { deletes }: ImportOptions,
+): readonly string[] {
+  const { format, entries, caveats = [], isPartial, jsonValueCount } = file;
   const warnings = [...caveats].map(([caveat, names]) => `${importWords.importCaveats[caveat]} ${listed(names)}`);
   if (isPartial) warnings.push(partial);
+  const [first] = entries;
+  if (format !== "keys" && first !== undefined && repeatPrefix(entries, prefix)) {
+    warnings.push(`The names in the file go under --prefix, so all keys have it twice, as in ${keyText(first.key)}.`);
+  }
   if (format === "keys" && jsonValueCount > 0) {
     warnings.push(
       `Values that are not strings are stored as JSON text. The file has ${counted(jsonValueCount, "such value")}.`,

@@ -5,6 +5,7 @@ export type ImportProblem =
   | {
       readonly kind: "notMapping" | "badName" | "severalDocuments" | "yamlTooLarge" | "expandsTooFar" | "notAssignment";
     }
+  | { readonly kind: "trailingComma" | "missingComma" | "jsonComment" | "ttlWithoutLease" }
   /** `detail` is the YAML parser's message. */
   | { readonly kind: "yaml"; readonly detail: string }
   | { readonly kind: "syntax"; readonly near: string }

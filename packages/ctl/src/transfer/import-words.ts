@@ -35,6 +35,11 @@ export const importWords: ImportWords = {
     yamlTooLarge: "The YAML file is larger than 10 MB. Split it, or convert it to JSON.",
     expandsTooFar: "The file is nested too deeply, or its aliases repeat too much of it.",
     notAssignment: "Expected NAME=value, or a comment that begins with #.",
+    trailingComma: "JSON allows no comma after the last entry. Remove it.",
+    missingComma: "A comma is missing at the end of the line.",
+    jsonComment: "JSON allows no comments. Remove this one.",
+    ttlWithoutLease:
+      'The field "ttl" only describes an exported "lease". For a new key that expires, use etcdctl put --ttl.',
   },
   importFieldProblems: {
     missingField: (field) => `The entry has no ${field}.`,
@@ -52,7 +57,7 @@ export const importWords: ImportWords = {
     afterQuote: (field) =>
       `The value of ${field} goes on after its closing quote, or lacks one. A backslash does not escape a quote: put the value in another kind of quotes.`,
   },
-  importSyntax: (near) => (near === "" ? "The JSON is incomplete." : `Invalid JSON at: ${near}`),
+  importSyntax: (near) => (near === "" ? "The JSON is incomplete." : `Invalid JSON at \`${near}\`.`),
   importYamlSyntax: (detail) => `Invalid YAML: ${detail}.`,
   importDuplicate: (key) => `The key ${key} appears earlier with another value or lease.`,
 };

@@ -1,6 +1,6 @@
 /** A JSON file as a syntax tree, which keeps the source text of numbers and the line of every node. */
 
-import { type Node, type ParseError, parseTree, visit } from "jsonc-parser";
+import { type Node, type ParseError, parseTree, printParseErrorCode, visit } from "jsonc-parser";
 import { type ByteText, encodeText } from "./bytes.js";
 import { lineAt } from "./file-text.js";
 import { ImportError, type ImportProblem } from "./import-error.js";
@@ -18,11 +18,23 @@ export class JsonDocument {
     const root = parseTree(text, errors, { disallowComments: true });
     const [error] = errors;
     if (text.trim() === "") throw new ImportError({ kind: "noKeys" });
-    if (error !== undefined || root === undefined) {
-      const offset = error?.offset ?? 0;
-      throw this.error({ kind: "syntax", near: text.slice(offset, offset + 30).split(/[\r\n]/)[0] ?? "" }, { offset });
-    }
+    if (error !== undefined || root === undefined) throw this.#syntaxError(error);
     this.root = root;
+  }
+
+  /** The parser notices a wrong comma only at the next token, which is usually on the next line. */
+  #syntaxError(error: ParseError | undefined): ImportError {
+    const offset = error?.offset ?? 0;
+    const near = this.#text.slice(offset, offset + 30).split(/[\r\n]/)[0] ?? "";
+    const previous = { offset: this.#text.slice(0, offset).trimEnd().length - 1 };
+    if (/^(\/[/*]|#)/.test(near)) return this.error({ kind: "jsonComment" }, { offset });
+    if (/^[\]}]/.test(near) && this.#text[previous.offset] === ",")
+      return this.error({ kind: "trailingComma" }, previous);
+    const wantsComma = error !== undefined && printParseErrorCode(error.error) === "CommaExpected";
+    if (wantsComma && near !== "" && /[\r\n]/.test(this.#text.slice(previous.offset, offset))) {
+      return this.error({ kind: "missingComma" }, previous);
+    }
+    return this.error({ kind: "syntax", near }, { offset });
   }
 
   error(problem: ImportProblem, node: Pick<Node, "offset">): ImportError {

@@ -72,7 +72,17 @@ test.each([
   ["text and base64", fileWith('{"key":"a","value":"b","valueBase64":"Yw=="}'), "line 3: repeatedField value"],
   ["half a surrogate pair", fileWith('{"key":"a","value":"\\ud800"}'), "line 3: loneSurrogate value"],
   ["a key with two values", fileWith('{"key":"first","value":"2"}'), "line 3: duplicateKey first"],
-  ["a TTL without a lease", fileWith('{"key":"a","value":"b","ttl":5}'), "line 3: missingField lease"],
+  ["a TTL without a lease", fileWith('{"key":"a","value":"b","ttl":5}'), "line 3: ttlWithoutLease"],
+  ["a last line that was removed", fileWith(""), "line 2: trailingComma"],
+  ["a comma after the last field", fileWith('{"key":"a","value":"b", }'), "line 3: trailingComma"],
+  [
+    "a last line that was added",
+    fileWith('{"key":"a","value":"b"}\r\n\r\n{"key":"c","value":"d"}'),
+    "line 3: missingComma",
+  ],
+  ["a line that was commented out", fileWith('// {"key":"a","value":"b"}'), "line 3: jsonComment"],
+  ["a comment as in YAML", fileWith("# a"), "line 3: jsonComment"],
+  ["a quote within a value", fileWith('{"key":"a","value":"b""c"}'), 'line 3: syntax "c"}'],
   ["a negative TTL", fileWith('{"key":"a","value":"b","lease":"1f","ttl":-5}'), "line 3: badTtl ttl"],
   ["an entry that is a string", fileWith('"a"'), "line 3: notEntry"],
 ])("refuses %s", (_, file, message) => {

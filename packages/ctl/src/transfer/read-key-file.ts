@@ -71,7 +71,7 @@ function readExportedEntry(document: JsonDocument, node: Node): ReadEntry {
 function exportedLease(document: JsonDocument, fields: ReadonlyMap<string, Node>): EntryLease | undefined {
   const [lease, ttl] = [fields.get("lease"), fields.get("ttl")];
   if (lease === undefined) {
-    if (ttl !== undefined) throw document.error({ kind: "missingField", field: "lease" }, ttl);
+    if (ttl !== undefined) throw document.error({ kind: "ttlWithoutLease" }, ttl);
     return undefined;
   }
   const hex = document.text(lease, "lease");
