@@ -14,8 +14,8 @@ for await (const state of jobs.follow()) {
 }
 
 async function work(id: string): Promise<void> {
-  await using lock = await etcd.tryLock(`jobs/.locks/${encodeURIComponent(id)}`, { ttl: 3 });
-  const job = lock && (await jobs.get(id));
+  await using lock = (await jobs.get(id)) && (await etcd.tryLock(`jobs/.locks/${encodeURIComponent(id)}`, { ttl: 3 }));
+  const job = lock && (await jobs.get(id)); // The first read only avoids a needless lock. This one is under the lock.
   if (lock === undefined || job === undefined) return;
   console.log(`${name}: ${job.value}`); // Do the job here. It must be safe to repeat.
   // The job stays in the queue if the lock was lost, or if the job was written again meanwhile.

@@ -219,6 +219,18 @@ describe(`the examples with ${subject.name}`, () => {
       await untilSize("jobs/", 0);
     });
 
+    it("does not lock a job that it cannot read, which would wake every worker again", async () => {
+      await etcd.client.kv.put(Buffer.from("jobs/a\xff", "latin1"), "binary");
+      await etcd.keyspace("jobs/").put("b", "wash");
+      onTestFinished(async () => void (await etcd.keyspace("jobs/").deleteAll()));
+      const worker = faultyWorker(`const { tryLock } = sdk.Etcd.prototype;
+        sdk.Etcd.prototype.tryLock = function (...args) {
+          console.log(args[0]);
+          return tryLock.apply(this, args);
+        }`);
+      expect(await worker.line()).toBe("jobs/.locks/b");
+    });
+
     it("tries again after the errors that a pause causes in tryLock, and takes any id", async () => {
       await etcd.commit({ then: ["a", "a/b"].map((id) => etcd.keyspace("jobs/").op.put(id, id)) });
       const worker = faultyWorker(`const { tryLock } = sdk.Etcd.prototype;
