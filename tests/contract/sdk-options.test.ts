@@ -350,6 +350,24 @@ it.each(["get", "getMany", "count", "list"])("%s takes a revision that is set be
   expect(await methods[name][0]({ ...held, revision: old })).toBe(methods[name][2].revision);
 });
 
+it("a copy of a lock without its methods reads the current value", async () => {
+  await using lock = await reset(() => other.lock("lock", { ttl: 600 }));
+  const { isHeld: _, ...copy } = lock;
+  expect((await keys.get("a", copy)).value).toBe("2");
+  await expect(keys.put("a", "v", copy)).rejects.toThrow("if: [lock.fence]");
+});
+
+it.each([
+  ["leaseTTLTooLarge", () => etcd.lease({ ttl: Number.POSITIVE_INFINITY, timeoutMs: 20_000 })],
+  ["leaseTTLTooLarge", () => etcd.lock("k/held", { ttl: 1e30 })],
+  ["leaseTTLTooLarge", () => etcd.client.lease.grant(Number.POSITIVE_INFINITY)],
+  ["leaseTTLTooLarge", () => keys.put("a", "v", { ttl: 1e30 })],
+  ["futureRev", () => keys.page({ revision: "1e30" })],
+  ["futureRev", () => etcd.client.kv.get("k/a", { revision: 1e30, limit: 1e30 })],
+])("a number that no request can hold is refused as %s: %s", async (reason, call) => {
+  await expect(call()).rejects.toMatchObject({ reason });
+});
+
 it("the pages of a read under a lock have one revision", async () => {
   await using lock = await other.lock("lock", { ttl: 600 });
   const pages = etcd.client.kv.pages("k/", { ...lock, prefix: true, pageLimit: 1 });

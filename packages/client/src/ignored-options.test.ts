@@ -26,6 +26,9 @@ it.each([
   ({ keys }) => keys.list({ startKeys: 1, cursor: "a", entries: [] }).next(),
   ({ keys }) => Promise.all([{}].map(keys.count, keys)),
   ({ etcd }) => etcd.lock("l", { ttlMs: 5000, ttl: 5 }),
+  ({ etcd, keys }) => etcd.commit({ if: [keys.compare.absent("a"), { key: Uint8Array.of(1) }], checks: [1] }),
+  ({ etcd, keys }) => etcd.commit({ if: [{ ...keys.compare.revision("a", 5), revision: 5 }] }),
+  ({ etcd }) => etcd.commit({}, { when: new Date(), check: true }),
   ({ connect }) => connect("127.0.0.1:1", { endpoints: ["127.0.0.1:1"], keyPrefix: "a/", namespace: "a/" }),
 ])("a call that loses nothing gets no warning: %s", async (call) => {
   expect(await warningsOf(call)).toEqual([]);
@@ -44,6 +47,13 @@ it.each([
   [/"XX".*compare.exists/, ({ keys }) => keys.put("a", "v", { XX: true, ttl: 5 })],
   [/"cas".*"ifRevision"/, ({ keys }) => keys.put("a", "v", { cas: 0 })],
   [/"previousSeq".*"ifRevision"/, ({ keys }) => keys.delete("a", { previousSeq: 7 })],
+  [/not its revision.*compare.revision/, ({ etcd }) => etcd.commit({ if: [{ key: "a", value: "v", revision: 5 }] })],
+  [/not its modRevision/, ({ etcd }) => etcd.client.kv.txn({ compare: [{ key: Uint8Array.of(1), modRevision: 5 }] })],
+  [/not its versionstamp/, ({ etcd }) => etcd.commit({ if: [{ key: "a", versionstamp: null }] })],
+  [/"check".*"if"/, ({ etcd, keys }) => etcd.commit({ check: [keys.compare.absent("a")], then: [] })],
+  [/"when".*"if"/, ({ etcd, keys }) => etcd.commit({ when: [keys.compare.absent("a")], then: [] })],
+  [/"pageSize".*"limit"/, ({ keys }) => keys.page({ pageSize: 20 })],
+  [/"page".*"cursor"/, ({ keys }) => keys.page({ page: 2 })],
   [/^lock .*"ttlMs".*"ttl", in seconds/, ({ etcd }) => etcd.lock("l", { ttlMs: 5000 })],
   [/^lease .*"ttlMs"/, ({ etcd }) => etcd.lease({ ttlMs: 5000 })],
   [/^announce .*"lease".*of its own/, ({ etcd }) => etcd.announce("a", "v", { lease: 5n })],

@@ -50,6 +50,22 @@ export function warnOfSecondArgument(method: string, argument: unknown): void {
   warnOnce(`${method} ignores its second argument`, "give all options in the first");
 }
 
+/**
+ * Deno KV's `check` takes an entry that was read. Here an entry passes for a condition because it has a `key`, and the server
+ * then tests whether that key, without the keyspace's prefix, is absent.
+ */
+export function warnOfEntriesAsConditions(conditions: readonly object[]): void {
+  for (const condition of conditions) {
+    if ("targetUnion" in condition) continue;
+    const field = ["revision", "modRevision", "versionstamp"].find((name) => name in condition);
+    if (field === undefined) continue;
+    warnOnce(
+      `a transaction takes only the key of an entry that is given as a condition, not its ${field}`,
+      "use a keyspace's compare.revision(key, revision), or compare.modRevision",
+    );
+  }
+}
+
 /** Names for an expiry, as in Deno KV, node-redis, Cloudflare KV, memjs, cookies. */
 export const otherExpiryNames: string =
   "expireIn expiresIn expire expires expiry expireAt expiresAt expiration expirationTtl maxAge EX PX EXAT PXAT ex px exat pxat";

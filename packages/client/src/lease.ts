@@ -11,7 +11,7 @@ import type {
 import { type Caller, type CallOptions, type CallRules, type WithHeader, withHeader } from "./caller.js";
 import { abortReason, closedError, deadlineError, UnreachableError } from "./errors.js";
 import { type KeepAlive, type KeepAliveOptions, KeepAliveStream } from "./keep-alive.js";
-import { callRules, check, checkOptions, is, type Rules } from "./options.js";
+import { callRules, check, checkOptions, is, type Rules, saturated } from "./options.js";
 import { isHalt, isUnresolved } from "./retry.js";
 
 const repeatable = { repeatable: true };
@@ -43,12 +43,12 @@ export class LeaseClient {
     options: CallOptions & { readonly id?: bigint } = {},
   ): Promise<WithHeader<LeaseGrantResponse>> {
     const { id, ...call } = checkOptions("grant", options, grantRules);
-    return this.#grant({ ttl: check("the TTL", ttl, is.number), id }, write, call);
+    return this.#grant({ ttl: saturated(check("the TTL", ttl, is.number)), id }, write, call);
   }
 
   /** @internal Grants a lease that only the SDK uses: that of a session, or of a write with a `ttl`. */
   grantForSession(ttl: number, options: CallOptions): Promise<WithHeader<LeaseGrantResponse>> {
-    return this.#grant({ ttl }, sessionWrite, options);
+    return this.#grant({ ttl: saturated(ttl) }, sessionWrite, options);
   }
 
   /** @internal Revokes a lease of `grantForSession`. It insists, because the session's locks are held until the lease ends. */

@@ -18,7 +18,7 @@ import {
   RangeRequest_SortOrder,
   RangeRequest_SortTarget,
 } from "@etcd-ts/api/etcdserverpb";
-import { otherConditionRules, otherTtlRules } from "./ignored-options.js";
+import { otherConditionRules, otherTtlRules, warnOfEntriesAsConditions } from "./ignored-options.js";
 import { type Bytes, type RangeOptions, toBytes, wireRange } from "./keys.js";
 import {
   type Advice,
@@ -154,7 +154,12 @@ export const putRules: Rules = {
 /** A list of objects that have this field. It catches the promise of a call given in place of an operation. */
 function listWith(field: string, expected: string): Rule {
   const hasField = (item: unknown): boolean => typeof item === "object" && item !== null && field in item;
-  return { ...is.array, expected, accepts: (value) => Array.isArray(value) && value.every(hasField) };
+  return {
+    ...is.array,
+    expected,
+    accepts: (value) => Array.isArray(value) && value.every(hasField),
+    acceptsItem: hasField,
+  };
 }
 
 export const compareList: Rule = listWith("key", "an array of conditions made by compare");
@@ -208,6 +213,7 @@ export function deleteRequest(key: Bytes, given: DeleteOptions = {}): DeleteRang
 
 export function txnRequest(txn: Txn): TxnRequestInit {
   const { compare, success, failure } = checkOptions("a transaction", txn, txnRules);
+  warnOfEntriesAsConditions(compare ?? []);
   const expires = ({ ttl }: ExpiringOp): boolean => ttl !== undefined;
   if (success?.some(expires) || failure?.some(expires)) {
     throw new TypeError("a put with a ttl must stand directly in a branch of commit");

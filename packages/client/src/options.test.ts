@@ -44,6 +44,8 @@ describe("a mistake in the arguments", () => {
     ["commit with op.delete", () => keys.deleteAll(Promise.resolve({ prefix: "a" }))],
     ["not an instance of Map", () => keys.put("k", "v", new Map([["ttl", 5]]))],
     ["not an instance of Set", () => etcd.commit(new Set([keys.op.delete("a")]))],
+    ["made by compare, not one that contains undefined", () => etcd.commit({ if: [undefined] })],
+    ["made by op, not one that contains an instance of Promise", () => etcd.commit({ then: [Promise.resolve()] })],
     ['use "ifRevision"', () => keys.put("k", "v", { revision: 0 })],
     ["if: [lock.fence]", () => keys.put("k", "v", { revision: 3, fence: keys.compare.exists("l") })],
     ["op.put(key, value, { ttl })", () => etcd.commit({ then: [keys.op.put("k", "v")], ttl: 5 })],
@@ -147,6 +149,8 @@ describe("a call that release b0a6836 took", () => {
     [({ kv }) => kv.compact("5"), ({ kv }) => kv.compact(5)],
     [({ kv }) => kv.txn(when("==", undefined)), ({ kv }) => kv.txn(when("=", 0))],
     [({ lease }) => lease.grant("5"), ({ lease }) => lease.grant(5)],
+    [({ keys }) => keys.count({ startKey: false, endKey: false }), ({ keys }) => keys.count()],
+    [({ keys }) => keys.list({ keysOnly: "names" }).next(), ({ keys }) => keys.list().next()],
     [({ lease }) => lease.revoke("5", { signal: null }), ({ lease }) => lease.revoke(5n)],
     [
       ({ etcd }) =>
@@ -220,6 +224,17 @@ it.each([
     await expect(etcd.keyspace("").get("k")).rejects.toThrow(/member down.*proxy.*tls.*waitForReady: true/i);
   },
 );
+
+it("a proxy without a member is among the causes of a connection that times out", async () => {
+  const server = createServer((socket) => socket.on("error", () => {}).resume());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  await using etcd = connect(`127.0.0.1:${(server.address() as AddressInfo).port}`, {
+    timeoutMs: 0,
+    dialTimeoutMs: 20,
+  });
+  await expect(etcd.keyspace("").get("k")).rejects.toThrow(/timed out.*member down.*proxy.*waitForReady: true/);
+});
 
 it("a call that reaches no server does not show an endpoint's query", async () => {
   const server = createServer((socket) => socket.destroy());

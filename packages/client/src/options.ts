@@ -12,6 +12,8 @@ export interface Rule {
   /** Applied first. Returns the value itself when it has no other form. */
   convert?(value: unknown): unknown;
   accepts(value: unknown): boolean;
+  /** For an array: tells which item the error should describe. */
+  acceptsItem?(item: unknown): boolean;
   /** A value of another type, or a similar name, is taken for the program's own property, and ignored. */
   readonly isLenient?: boolean;
   /** A similar name is ignored, because releases without the option ignored it. */
@@ -72,10 +74,15 @@ function toNumber(value: unknown): unknown {
   return typeof value === "string" && value.trim() !== "" && !Number.isNaN(Number(value)) ? Number(value) : value;
 }
 
+/** Requests hold numbers up to ±2^53, which is far above every revision, limit and TTL. A larger one cannot be encoded. */
+export function saturated(number: number): number {
+  return Math.max(Number.MIN_SAFE_INTEGER, Math.min(number, Number.MAX_SAFE_INTEGER));
+}
+
 /** Null is 0, so that `ifRevision: null` stays a condition. */
 function toInteger(value: unknown): unknown {
   const number = toNumber(value === null ? 0 : value);
-  return typeof number === "number" ? Math.trunc(number) : number;
+  return typeof number === "number" && Number.isFinite(number) ? saturated(Math.trunc(number)) : number;
 }
 
 function toLeaseId(value: unknown): unknown {
@@ -123,11 +130,11 @@ export const is: Readonly<Record<RuleName, Rule>> = {
     convert: toByteArray,
     accepts: (value) => typeof value === "string" || isByteArray(value),
   },
-  integer: { expected: "an integer", convert: toInteger, accepts: Number.isInteger },
+  integer: { expected: "an integer", convert: toInteger, accepts: Number.isSafeInteger },
   limit: {
     expected: "an integer",
     convert: (value) => (value === Number.POSITIVE_INFINITY ? 0 : toInteger(value)),
-    accepts: Number.isInteger,
+    accepts: Number.isSafeInteger,
   },
   positive: {
     expected: "a positive integer",
@@ -186,8 +193,10 @@ const containerTag = /^\[object (Array|Set|Map|Promise|RegExp|Date)\]$/;
  */
 export function check<T>(what: string, value: T, rule: Rule): T {
   const converted = rule.convert === undefined ? value : rule.convert(value);
-  if (!rule.accepts(converted)) throw new TypeError(`${what} must be ${rule.expected}, not ${describe(value)}`);
-  return converted as T;
+  if (rule.accepts(converted)) return converted as T;
+  const wrongItems = Array.isArray(converted) ? converted.filter((item) => rule.acceptsItem?.(item) === false) : [];
+  const found = wrongItems.length > 0 ? `one that contains ${describe(wrongItems[0])}` : describe(value);
+  throw new TypeError(`${what} must be ${rule.expected}, not ${found}`);
 }
 
 /**
@@ -203,7 +212,7 @@ export function checkOptions<T>(method: string, options: T, rules: Rules): T {
   if (!isObject(options) || containerTag.test(Object.prototype.toString.call(options)) || is.signal.accepts(options)) {
     throw new TypeError(`the options of ${method} must be an object, not ${describe(options)}`);
   }
-  const takesLock = isLock(options) && Object.hasOwn(rules, "signal");
+  const takesLock = (isLock(options) || lockRevision in options) && Object.hasOwn(rules, "signal");
   return checkValues(method, takesLock ? optionsOfLock(options as Record<string, unknown>) : options, rules) as T;
 }
 

@@ -441,6 +441,12 @@ const advice: readonly { readonly sign: RegExp; readonly isSecure: boolean; read
     isSecure: false,
     text: `${behindProxy}, or does the server want TLS (https://)?`,
   },
+  // Some proxies keep the connection open while they look for a member.
+  ...[true, false].map((isSecure) => ({
+    sign: /connection timed out/,
+    isSecure,
+    text: `${behindProxy}, or does a firewall drop the packets?`,
+  })),
   { sign: /_ERROR: /, isSecure: false, text: "does the server want TLS (https://)?" },
 ];
 

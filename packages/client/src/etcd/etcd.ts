@@ -42,6 +42,7 @@ const connectForm = "use connect(endpoints, options)";
 const endpointsRule: Rule = { ...is.array, expected: `the endpoints (${connectForm})` };
 const misplacedEndpoints: Rules = ignored("endpoints endpoint hosts host servers url", connectForm);
 const commitRules: Rules = {
+  ...ignored("check checks when condition conditions guard", 'use "if"', ["if"]),
   if: compareList,
   then: opList,
   else: opList,

@@ -54,7 +54,8 @@ const otherConditions = otherConditionRules({
 });
 const operation: Rules = { ...noConditions, ...otherConditions, ifRevision: asCondition, revision: asCondition };
 const read: Rules = { ...callRules, revision: is.integer };
-const bound: Rule = { ...is.name, isNew: true };
+/** `false` is what `isLaterPage && key` gives, and no key. */
+const bound: Rule = { ...is.name, convert: (value) => (value === false ? "" : is.name.convert?.(value)), isNew: true };
 const counted: Rules = {
   ...read,
   ...ignored("start from gt gte after startAfter startkey start_key", 'use "startKey", which is included', [
@@ -70,7 +71,8 @@ const listed: Rules = {
   ...ignored("offset skip", 'use page with "cursor"', ["cursor"]),
   ...ignored("keyOnly keys_only onlyKeys", 'use "keysOnly"', ["keysOnly"]),
   reverse: is.boolean,
-  keysOnly: { ...is.boolean, isNew: true },
+  // Releases without the option took any value, and ignoring one only transfers more.
+  keysOnly: { ...is.boolean, isLenient: true },
 };
 const watchKey: Rules = {
   ...lenientCallRules,
@@ -98,8 +100,14 @@ export const rulesOf: Readonly<Record<Method, Rules>> = {
   getMany: read,
   count: counted,
   list: { ...listed, ...ignored("cursor", 'use page with "cursor"'), limit: is.limit },
-  // A cursor of any type passes here, so that every bad one is an InvalidCursorError.
-  page: { ...listed, limit: is.positive, cursor: { expected: "a cursor", accepts: () => true } },
+  page: {
+    ...listed,
+    ...ignored("pageSize perPage per_page", 'use "limit"', ["limit"]),
+    ...ignored("page pageToken nextToken continuationToken", 'use the "cursor" of the previous page', ["cursor"]),
+    limit: is.positive,
+    // A cursor of any type passes here, so that every bad one is an InvalidCursorError.
+    cursor: { expected: "a cursor", accepts: () => true },
+  },
   remainingTtl: { ...lenientCallRules, revision: noRevision("only the current TTL is known") },
   history: {
     ...lenientCallRules,
