@@ -92,6 +92,8 @@ export class Raft {
   avoidsLeadership = false;
   /** Ticks since any leader was heard of; unlike `electionElapsed`, failed elections do not reset it. */
   #leaderlessTicks = 0;
+  /** The `index` of the last heartbeat, which only a `thrifty` leader sets. */
+  #toldReplicatedIndex = 0;
 
   constructor(config: CompleteConfig) {
     this.id = config.id;
@@ -231,13 +233,20 @@ export class Raft {
   /** Sends a heartbeat to all other nodes, or to those among `only`. */
   broadcastHeartbeat(only?: readonly NodeId[]): void {
     const context = this.readOnly.heartbeatContext();
+    const index = this.config.thrifty ? this.replicatedIndex() : 0;
     for (const progress of this.tracker.progress) {
       if (progress.id === this.id || only?.includes(progress.id) === false) continue;
       // A follower must not learn of a commit index that its log may not have reached.
       const commit = Math.min(progress.match, this.log.committed);
-      this.send({ type: MessageType.heartbeat, to: progress.id, commit, context });
+      this.send({ type: MessageType.heartbeat, to: progress.id, index, commit, context });
       progress.sentCommit(commit);
     }
+  }
+
+  /** See `RawNode.replicatedIndex`. */
+  replicatedIndex(): number {
+    if (this.state !== RaftState.leader) return this.#toldReplicatedIndex;
+    return this.tracker.progress.reduce((lowest, { match }) => Math.min(lowest, match), this.log.committed);
   }
 
   sendTimeoutNow(to: NodeId): void {
@@ -572,11 +581,12 @@ export class Raft {
     });
   }
 
-  handleHeartbeat({ from, commit, context }: Message): StepRefusal | undefined {
+  handleHeartbeat({ from, index, commit, context }: Message): StepRefusal | undefined {
     if (commit > this.log.lastIndex()) {
       return { code: "log-lost", message: this.log.outOfRangeText(commit) };
     }
     this.log.commitTo(commit);
+    this.#toldReplicatedIndex = index;
     this.send({ type: MessageType.heartbeatResp, to: from, context });
     return undefined;
   }

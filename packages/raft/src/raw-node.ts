@@ -453,6 +453,11 @@ export class RawNode {
     return this.#raft.log.slice(index + 1, this.committed + 1, noLimit);
   }
 
+  /** @internal An index up to which every node is known to have the log; possibly 0. It is a hint for what to keep in memory. */
+  get replicatedIndex(): number {
+    return this.#raft.replicatedIndex();
+  }
+
   /** @internal Of the whole log, with the entries that are not durable yet. */
   get lastIndex(): number {
     return this.#raft.log.lastIndex();

@@ -73,3 +73,15 @@ test("a leader probes for a lost append once it has been unacknowledged for a wh
   const afterBeat = () => leader.tick() && shown(leader.receive(heartbeatResp));
   expect([afterBeat(), afterBeat()]).toEqual(["", "app>2"]);
 });
+
+test("a heartbeat tells a follower up to which index all members have the log", () => {
+  const leader = leaderOf(3);
+  leader.node.propose(bytesOf("second"));
+  leader.work();
+  leader.receive(appResp, { from: 2n, index: 2 });
+  const follower = new TestNode(storageWith(votersTo(3), [1, 1]), { id: 2n });
+  const told = () => follower.receive(heartbeat, leader.tick()[0]) && follower.node.replicatedIndex;
+  expect(told()).toBe(1);
+  leader.receive(appResp, { from: 3n, index: 2 });
+  expect(told()).toBe(2);
+});

@@ -20,17 +20,17 @@ function setUp(options = {}) {
       ...{ clock, log, wal, logger: { log: () => {} }, beforeCut: () => {}, failed: (error) => calls.push(`${error}`) },
       ...{ snapshotCount: 10_000, catchupEntries: 5000, maxWals: 5, walBytesMax: 1e9, memoryBytesMax: 256e6 },
       counts: { snapFsyncSeconds: histogram, snapMarshallingSeconds: histogram, snapSaveSeconds: histogram },
-      ...{ readsWal: true, followerIndexes: () => [], catchUpBytesMax: () => 0 },
+      ...{ readsWal: true, followerIndexes: () => [], replicatedIndex: () => 0, catchUpBytesMax: () => 0 },
       commitBackend: async () => {},
       ...options,
     },
     0,
   );
-  const apply = async (count: number, bytes: number, members = confState) => {
+  const apply = async (count: number, bytes: number) => {
     for (let i = 0; i < count; i++) {
       const index = log.lastIndex() + 1;
       log.append([{ index, term: 1, type: 0, data: { length: bytes } }]);
-      keeper.applied(index, 1, members, bytes);
+      keeper.applied(index, 1, confState, bytes);
       await settle();
     }
   };
@@ -91,29 +91,13 @@ test("a new segment gets a snapshot record early, once", async () => {
 });
 
 test.each([
-  { followers: [], first: 97 },
-  { followers: [100, 99], first: 97 },
-  { followers: [100, 80], first: 81 },
-  { followers: [100, 0], first: 51 },
-])(
-  "memory holds few entries, and up to its limit those that a follower lacks: $followers",
-  async ({ followers, first }) => {
-    const { apply, log } = setUp({ followerIndexes: () => followers, memoryBytesMax: 50e6 });
-    await apply(100, 1e6);
-    expect(log.firstIndex()).toBe(first);
-  },
-);
-
-test("one of several voters keeps the entries of the last two seconds, which it may need as the next leader", async () => {
-  const { apply, log, clock } = setUp();
-  const three = { ...confState, voters: [1n, 2n, 3n] };
-  await apply(30, 1e6, three);
-  await clock.advance(1500);
-  await apply(30, 1e6, three);
-  expect(log.firstIndex()).toBe(1);
-  await clock.advance(1500);
-  await apply(1, 1e6, three);
-  expect(log.firstIndex()).toBe(31);
+  { replicated: 99, first: 97 },
+  { replicated: 80, first: 81 },
+  { replicated: 0, first: 51 },
+])("memory holds few entries, and up to its limit those that a member lacks: %o", async ({ replicated, first }) => {
+  const { apply, log } = setUp({ replicatedIndex: () => replicated, memoryBytesMax: 50e6 });
+  await apply(100, 1e6);
+  expect(log.firstIndex()).toBe(first);
 });
 
 test("a snapshot record that cannot be written stops the member, and releases nothing", async () => {

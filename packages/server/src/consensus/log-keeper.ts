@@ -37,12 +37,14 @@ export interface LogKeeperOptions {
   readonly maxWals: number;
   /** The maximum size of the WAL in bytes; may be Infinity. */
   readonly walBytesMax: number;
-  /** The approximate limit on the bytes of applied entries that are kept in memory for a follower that lacks them. */
+  /** The approximate limit on the bytes of applied entries that are kept in memory for a member that lacks them. */
   readonly memoryBytesMax: number;
   /** Whether followers can get entries from the WAL. If not, a hold keeps any number of them in memory. */
   readonly readsWal: boolean;
   /** On a leader, the index of the last entry that each follower is known or assumed to have. */
   followerIndexes(): readonly number[];
+  /** All members have the entries up to it. A follower keeps the later ones too, because it may be the next leader. */
+  replicatedIndex(): number;
   /** How many bytes of entries are cheaper for a follower than a snapshot. */
   catchUpBytesMax(): number;
   /** Resolves when the database durably holds what is applied now. */
@@ -58,10 +60,8 @@ export interface LogKeeperOptions {
  * The in-memory log is compacted only after growing by this fraction of its limit, because compaction copies the rest.
  */
 const cutFraction = 1 / 8;
-/** The limit for entries that no follower is known to lack. */
+/** The limit for entries that all members have. */
 const spareBytesMax = 4 << 20;
-/** Newer entries are kept beyond that limit, because after a change of leader the quorum may need a follower that lacks them. */
-const recentMs = 2000;
 const defaultWalBytesMax = 1_000_000_000;
 const inPlaceIntervalMs = 1000;
 const purgeIntervalMs = 30_000;
@@ -79,7 +79,6 @@ interface Stretch {
   /** Index of the last one. */
   readonly end: number;
   readonly bytes: number;
-  readonly endedAtMs: number;
 }
 
 /** The limit of the WAL's size that the two flags give; 0 is the default of `maxWalBytes` and "all" for `maxWals`. */
@@ -264,12 +263,12 @@ export class LogKeeper {
   #cut(index: number, confState: ConfState): void {
     // Before the first compaction there may be entries that were applied before this process began.
     const bytes = this.#stretches.length === 0 ? this.#weigh(index) : this.#bytesSinceCut;
-    this.#stretches.push({ end: index, bytes, endedAtMs: this.#options.clock.now() });
+    this.#stretches.push({ end: index, bytes });
     this.#cutIndex = index;
     this.#bytesSinceCut = 0;
-    const { log, catchupEntries, readsWal, memoryBytesMax, followerIndexes } = this.#options;
+    const { log, catchupEntries, readsWal, memoryBytesMax, replicatedIndex } = this.#options;
     if (this.isHeld && !readsWal) return;
-    const unneeded = Math.min(this.#indexAbove(this.#spareBytesMax), this.#indexBeforeRecent(confState), ...followerIndexes());
+    const unneeded = Math.min(this.#indexAbove(this.#spareBytesMax), replicatedIndex());
     const to = Math.max(this.isHeld ? 0 : Math.max(index - catchupEntries, unneeded), this.#indexAbove(memoryBytesMax));
     if (to < log.firstIndex()) return;
     this.#options.beforeCut();
@@ -290,12 +289,6 @@ export class LogKeeper {
       if (bytes > bytesMax) return stretch.end;
     }
     return 0;
-  }
-
-  /** The last index that is not recent. The only voter is never succeeded by another, so nothing is recent for it. */
-  #indexBeforeRecent({ voters }: ConfState): number {
-    const fromMs = this.#options.clock.now() - recentMs;
-    return this.#stretches.findLast(({ endedAtMs }) => voters.length === 1 || endedAtMs < fromMs)?.end ?? 0;
   }
 
   /** Bytes of all entries in memory up to `index`. */

@@ -36,6 +36,7 @@ export class LogRetention {
         readsWal: limit !== 0,
         followerIndexes: () =>
           raft.status().progress.map(({ state, match, next }) => (state === "replicate" ? match : next - 1)),
+        replicatedIndex: () => raft.replicatedIndex,
         catchUpBytesMax: bytesMax,
         memoryBytesMax: settings.logMemoryBytesMax ?? defaultMemoryBytesMax,
         beforeCut: () => loop.sendHeld(),

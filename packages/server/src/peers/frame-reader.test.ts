@@ -46,3 +46,18 @@ test("decoding and skipping consume as taking does, in one chunk and across seve
     expect(reader.available).toBe(0);
   }
 });
+
+test("a piece that spans neighbouring reads of one buffer is not copied", () => {
+  const slab = Uint8Array.from({ length: 300 }, (_, i) => i);
+  const reader = new FrameReader();
+  for (const [start, end] of [
+    [0, 100],
+    [100, 200],
+    [210, 300],
+  ])
+    reader.push(slab.subarray(start, end));
+  reader.skip(50);
+  const [joined, copied] = [reader.take(100), reader.take(60)];
+  expect([joined.buffer === slab.buffer, joined]).toEqual([true, slab.subarray(50, 150)]);
+  expect([...copied]).toEqual([...slab.subarray(150, 200), ...slab.subarray(210, 220)]);
+});

@@ -19,7 +19,11 @@ export class FrameReader {
   /** The reader keeps the chunk until it is consumed: it must not change. */
   push(chunk: Uint8Array): void {
     if (chunk.length === 0) return;
-    this.#chunks.push(chunk);
+    const last = this.#chunks.at(-1);
+    if (last !== undefined && last.buffer === chunk.buffer && last.byteOffset + last.length === chunk.byteOffset) {
+      // Reads that lie behind each other in one buffer form one chunk, so that a piece which spans them is not copied.
+      this.#chunks[this.#chunks.length - 1] = new Uint8Array(last.buffer, last.byteOffset, last.length + chunk.length);
+    } else this.#chunks.push(chunk);
     this.#available += chunk.length;
   }
 

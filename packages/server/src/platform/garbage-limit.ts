@@ -33,8 +33,6 @@ export interface Heap {
   /** `totalBytes` includes buffers and garbage; `objectBytes` is what a collection has to visit at most. */
   measure(): { readonly totalBytes: number; readonly objectBytes: number };
   collect(): void;
-  /** Collects unless the pause would be long. */
-  collectIfSmall(): void;
   /** Keeps the young generation at its present size from now on. */
   stopYoungGrowth(): void;
   /** Has no effect after `stopYoungGrowth`. */
@@ -121,9 +119,6 @@ export function v8Heap(): Heap {
       collector();
       // Another thread frees the buffers, and a second collection waits for it.
       collector({ type: "minor" });
-    },
-    collectIfSmall() {
-      if (this.measure().objectBytes <= heapBytesMax) this.collect();
     },
     stopYoungGrowth() {
       isYoungFixed = true;

@@ -1,21 +1,45 @@
-import { spawnSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { heapGrowthFlag } from "./heap-growth.js";
+import { HeapGrowth } from "./heap-growth.js";
 
-const gibibyte = 2 ** 30;
-const node20 = { versions: { v8: "11.3.244.8-node.38" }, execArgv: [] };
+function setUp({ mayGiveRoom = true } = {}) {
+  const state = { mayYoungGrow: true, hasRoom: false };
+  const timers = [];
+  let nowMs = 0;
+  const growth = new HeapGrowth({
+    allowYoungGrowth: (isAllowed) => Object.assign(state, { mayYoungGrow: isAllowed }),
+    giveOldRoom: mayGiveRoom ? (hasRoom) => Object.assign(state, { hasRoom }) : undefined,
+    setTimer: (_, callback) => timers.push(callback),
+  });
+  const collect = (kind, count, everyMs) => {
+    for (let i = 0; i < count; i++) growth.collected(kind, (nowMs += everyMs));
+  };
+  return { state, collect, timers };
+}
 
-test("this version of Node knows the flag, if it is given one", () => {
-  const flag = heapGrowthFlag(gibibyte, { versions: process.versions, execArgv: [] });
-  expect(spawnSync(process.execPath, [...(flag === undefined ? [] : [flag]), "-e", ""]).status).toBe(0);
-  expect(heapGrowthFlag(gibibyte, node20)).toBe("--heap-growing-percent=300");
+test("the young generation grows only while its collections are frequent", () => {
+  const { state, collect } = setUp();
+  collect("minor", 100, 100);
+  expect(state.mayYoungGrow).toBe(false);
+  collect("minor", 60, 10);
+  expect(state.mayYoungGrow).toBe(true);
+  collect("minor", 1, 1000);
+  expect(state.mayYoungGrow).toBe(false);
 });
 
-test.each([
-  ["a small container", gibibyte / 2, node20],
-  ["the operator's own value", gibibyte, { ...node20, execArgv: ["--heap_growing_percent=20"] }],
-  ["a later V8", gibibyte, { ...node20, versions: { v8: "13.6.233" } }],
-  ["Bun", gibibyte, { ...node20, versions: { v8: "11.3.244", bun: "1.3.0" } }],
-])("no flag is set for %s", (_, memoryBytes, runtime) => {
-  expect(heapGrowthFlag(memoryBytes, runtime)).toBeUndefined();
+test("the old generation has more room from frequent full collections until a calm period", () => {
+  const { state, collect, timers } = setUp();
+  collect("major", 10, 2000);
+  expect(state.hasRoom).toBe(false);
+  collect("major", 6, 200);
+  timers.shift()();
+  expect(state.hasRoom).toBe(true);
+  collect("major", 1, 5000);
+  timers.shift()();
+  expect([state.hasRoom, timers]).toEqual([false, []]);
+});
+
+test("where V8 decides about the old generation, no timer runs", () => {
+  const { collect, timers } = setUp({ mayGiveRoom: false });
+  collect("major", 10, 10);
+  expect(timers).toEqual([]);
 });

@@ -6,7 +6,7 @@
 import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from "node:perf_hooks";
 import { setTimeout } from "@etcd-ts/grpc/internal";
 import type { Heap } from "./garbage-limit.js";
-import { hasV8Flag, setV8Flags, v8Major } from "./v8-flags.js";
+import { setV8Flags, v8Major } from "./v8-flags.js";
 
 /** The young generation may grow while so many of its collections take less than a second. */
 const minorCountMax = 40;
@@ -14,14 +14,17 @@ const minorCountMax = 40;
 const majorCountMax = 2;
 /** It loses that room after a period with fewer than `majorCountMax` full collections. */
 const calmMs = 10_000;
+/** How far the old generation may grow beyond its live size. The larger is the most that V8 chooses by itself. */
+const calmPercent = 75;
+const roomyPercent = 300;
 /** With less memory the collections are worth their time. */
 const memoryBytesMin = 2 ** 30;
 /** That of Node 20. No gain from more room has been measured with later versions. */
 const v8MajorMax = 11;
 
-export interface GrowthPorts extends Pick<Heap, "collectIfSmall"> {
+export interface GrowthPorts {
   allowYoungGrowth(isAllowed: boolean): void;
-  /** Absent if V8 should always decide, or the operator has. */
+  /** Absent if V8 should always decide. */
   readonly giveOldRoom: ((hasRoom: boolean) => void) | undefined;
   setTimer(delayMs: number, callback: () => void): void;
 }
@@ -61,8 +64,6 @@ export class HeapGrowth {
       if ((this.#roomyMajorCount ?? 0) >= majorCountMax) return this.#beginPeriod();
       this.#roomyMajorCount = undefined;
       this.#ports.giveOldRoom?.(false);
-      // V8 sets its next limit only at a full collection.
-      this.#ports.collectIfSmall();
     });
   }
 }
@@ -70,12 +71,13 @@ export class HeapGrowth {
 /** For the rest of the process's life, which it does not prolong. */
 export function controlHeapGrowth(heap: Heap, memoryBytes: number): void {
   if (v8Major === undefined) return;
-  const mayGiveRoom = v8Major <= v8MajorMax && memoryBytes >= memoryBytesMin && !hasV8Flag("heap-growing-percent");
+  const mayGiveRoom = v8Major <= v8MajorMax && memoryBytes >= memoryBytesMin;
+  const giveOldRoom = (hasRoom: boolean): void =>
+    setV8Flags([`--heap-growing-percent=${hasRoom ? roomyPercent : calmPercent}`]);
+  if (mayGiveRoom) giveOldRoom(false);
   const growth = new HeapGrowth({
     allowYoungGrowth: (isAllowed) => heap.allowYoungGrowth(isAllowed),
-    // Four times the live size is the largest factor that V8 chooses by itself.
-    giveOldRoom: mayGiveRoom ? (hasRoom) => setV8Flags([`--heap-growing-percent=${hasRoom ? 300 : 0}`]) : undefined,
-    collectIfSmall: () => heap.collectIfSmall(),
+    giveOldRoom: mayGiveRoom ? giveOldRoom : undefined,
     setTimer: (delayMs, callback) => void setTimeout(callback, delayMs).unref(),
   });
   new PerformanceObserver((list) => {

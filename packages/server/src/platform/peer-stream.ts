@@ -3,7 +3,8 @@
  *
  * The response is read here and not by Node's HTTP client, which passes each piece through a stream of its own: for the
  * few bytes of a heartbeat or an acknowledgement that costs more than all that raft does with them. Nor do the bytes
- * pass through the socket's own stream: they are read into a buffer that stays, and copied out of it.
+ * pass through the socket's own stream: they are read into a slab, one read behind the other, and log entries are views of it.
+ * A slab lives as long as any of its entries, which the log drops in order.
  *
  * Source: RFC 9112, 6 and 7.1.
  */
@@ -35,7 +36,11 @@ export interface PeerConnection {
 }
 
 const headBytesMax = 16 * 1024;
-const readBytesMax = 64 * 1024;
+/** Most connections are refused, or carry only small messages. */
+const firstSlabBytes = 64 * 1024;
+const slabBytes = 1 << 20;
+const copiedBytesMax = 1024;
+const readBytesMin = 16 * 1024;
 const keepAliveMs = 30_000;
 /** Hexadecimal digits of a piece's length: no length has more than 2^48. */
 const lengthDigitsMax = 12;
@@ -48,13 +53,16 @@ export function connectTo({ url, tls, socketPath }: StreamPlace): PeerConnection
   const host = url.hostname.replace(/^\[|\]$/g, "");
   const port = Number(url.port) || (tls === undefined ? 80 : 443);
   const where = socketPath === undefined ? { host, port } : { path: socketPath };
+  let free = newSlab(firstSlabBytes);
   const onread = {
-    // The buffer is not cleared, so the part that no read reaches takes no memory.
-    buffer: new Uint8Array(Buffer.allocUnsafeSlow(readBytesMax).buffer),
+    buffer: () => free,
     callback(length: number, buffer: Uint8Array): boolean {
-      const bytes = buffer.slice(0, length);
+      // A small message is copied, so that it neither uses up the slab nor keeps it alive.
+      const isCopied = length <= copiedBytesMax;
+      const bytes = isCopied ? buffer.slice(0, length) : buffer.subarray(0, length);
+      if (!isCopied) free = buffer.length - length >= readBytesMin ? buffer.subarray(length) : newSlab(slabBytes);
       // Behind a full buffer more is read at once.
-      if (length === readBytesMax) connection.onData(bytes);
+      if (length === buffer.length) connection.onData(bytes);
       else asOwnIteration(connection.onData, bytes);
       return true;
     },
@@ -62,6 +70,11 @@ export function connectTo({ url, tls, socketPath }: StreamPlace): PeerConnection
   const socket = dial({ ...where, onread }, tls);
   const connection: PeerConnection = { socket, onData() {} };
   return connection;
+}
+
+/** It is not cleared, so the part that no read reaches takes no memory. */
+function newSlab(sizeBytes: number): Uint8Array {
+  return new Uint8Array(Buffer.allocUnsafeSlow(sizeBytes).buffer);
 }
 
 /** Sends the request and resolves when the head of its response is here. Whoever gives up destroys the socket. */

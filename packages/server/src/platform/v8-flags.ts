@@ -17,8 +17,8 @@ function knownMajor(): number | undefined {
 }
 
 /** Whether the operator has given `node` a value for a flag, which then stays. */
-export function hasV8Flag(name: string, execArgv: readonly string[] = process.execArgv): boolean {
-  return execArgv.some((argument) => nameOf(argument) === name);
+function hasV8Flag(name: string): boolean {
+  return process.execArgv.some((argument) => nameOf(argument) === name);
 }
 
 export function setV8Flags(flags: readonly string[]): void {

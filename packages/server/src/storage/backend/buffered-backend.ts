@@ -55,6 +55,9 @@ export interface BackendObserver {
 
 const defaults = { commitIntervalMs: 100, commitOperations: 10_000, commitBytes: 16 << 20 } as const;
 
+/** So many buffered bytes start a commit unless one is under way. The buffer then fills further only while the disk is behind. */
+const earlyCommitBytes = 2 << 20;
+
 const tables: ReadonlyMap<string, number> = new Map(tableNames.map((name, number) => [name, number]));
 const keyTable = tableOf("key");
 const metaTable = tableOf("meta");
@@ -298,7 +301,7 @@ export class BufferedBackend implements Backend {
     this.#sealedTerm = term;
     this.observer?.sealed(index, term);
     this.#current.seal();
-    if (this.#commitDue || this.#isFull()) this.#startCommit();
+    if (this.#commitDue || this.#isFull() || this.#current.size >= earlyCommitBytes) this.#startCommit();
     else if (this.#timer === undefined) this.#startTimer();
   }
 
