@@ -129,7 +129,11 @@ test.each([
   ["1.0.0", "continuous", "1", "warning"],
   ["1.0.0", "scheduled", "2", "warning"],
   ["1.0.0", "continuous", "2", "ok"],
-  ["1.1.0", "continuous", "1", "ok"],
+  ["1.1.0", "continuous", "1", "warning"],
+  ["1.1.1-dev", "scheduled", "2", "warning"],
+  ["1.1.0", "continuous", "2", "ok"],
+  ["1.2.0-dev", "continuous", "1", "ok"],
+  ["1.10.0", "continuous", "1", "ok"],
 ])("a member of %s with a %s backup, while member %s leads: %s", (version, kind, leader, severity) => {
   const members = [member("m1", "3.7.5", { version }), member("m2", "3.7.5", { version: "1.2.0" })];
   Object.assign(members[0].probe.view, { leader, backup: { kind } });

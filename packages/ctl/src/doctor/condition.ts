@@ -188,13 +188,16 @@ function checkBackup(
   return [result("backup", "unknown", "No member reports a backup. Those that other programs take are not seen here.")];
 }
 
-/** Release 1.0.0 reports a success whichever history it writes, and the members that do not lead never read the store. */
+/**
+ * Release 1.0 reports a success whichever history it writes, and release 1.1 although another history has later revisions.
+ * The members that do not lead never read the store.
+ */
 function ignoresCurrentHistory(member: ReportedMember): boolean {
-  return takesBackups(member) && member.probe.view?.build?.version.startsWith("1.0.") === true;
+  return takesBackups(member) && /^1\.[01]\./.test(member.probe.view?.build?.version ?? "");
 }
 
 function warnOfUncheckedHistory(member: ReportedMember): CheckResult {
-  const message = `${nameOf(member)} takes the backups with version 1.0, which does not check that a restore would take them.`;
+  const message = `${nameOf(member)} takes the backups with a version before 1.2, which does not notice every case in which a restore would refuse.`;
   const text =
     "Upgrade it. Until then, set BACKUP_URL to its --backup-url or --backup-dir, and list the histories. If the one with the " +
     "cluster's latest revision is not current, or another is undecided, choose it with etcdctl backup set-current.";
