@@ -1,14 +1,16 @@
 /**
  * Keeps a store with every kind of object that names the current history as a fixture: a lost cluster, its successor, a drill,
- * and a stranger that was set aside. `tests/e2e/backup-formats.test.ts` restores it.
+ * a stranger that was set aside, and a second history of the successor that has gained a revision since the operator's choice.
+ * `tests/e2e/backup-formats.test.ts` restores it.
  *
  *   node build/scripts/keep-current-history.js NAME
  */
 
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type BackupOptions, findRestorePoint, takeBackup } from "@etcd-ts/backup";
+import { type BackupOptions, findRestorePoint, Repository, takeBackup } from "@etcd-ts/backup";
+import { setCurrentHistory } from "@etcd-ts/backup/internal";
 import { stateOf } from "../harness/backups/state.js";
 import { Subject } from "../harness/backups/subject.js";
 import { packData } from "../harness/kept-data.js";
@@ -33,6 +35,15 @@ async function backUp({ client }: Subject, options: Partial<BackupOptions>): Pro
     .history;
 }
 
+/** Like release 1.0.0 in an encrypted store, it writes a history of its own and none of the hidden objects. */
+async function writeAndBackUpApart({ client }: Subject): Promise<string> {
+  const apart = join(root, "apart");
+  await client.kv.put("later", "");
+  const { history } = await takeBackup(client, apart, { fullIntervalMs: 1e12, keptMs: 0 });
+  for (const file of readdirSync(apart)) if (!file.startsWith(".")) cpSync(join(apart, file), join(store, file));
+  return history;
+}
+
 const lost = await backUp(await start("lost"), { member: "lost" });
 const production = await start("production", { "restore-from": store });
 const current = await backUp(production, { member: "production", predecessor: lost, predecessorRevision: 2 });
@@ -41,7 +52,11 @@ const drill = await start("drill", { "restore-from": store });
 await backUp(await start("stranger"), {});
 await backUp(production, { member: "production" });
 await backUp(drill, { member: "drill", predecessor: current, predecessorMark });
-const expected = { lost, current, state: await stateOf(production.client) };
+const state = await stateOf(production.client);
+const ahead = await writeAndBackUpApart(production);
+await Repository.use(store, {}, (backups) => setCurrentHistory(backups, current));
+await writeAndBackUpApart(production);
+const expected = { lost, current, ahead, state };
 for (const subject of subjects) await subject.stop();
 writeFileSync(join(repository, `tests/e2e/kept-backups/${name}.json.br`), packData(store, expected));
 rmSync(root, { recursive: true });

@@ -37,7 +37,7 @@ test("a restore refuses and verify warns when a history that was set aside has t
   expect(await restored()).toEqual(await stateOf(subject.client));
 
   await put("latest").then(backUpAsOldRelease);
-  await expect(restored()).rejects.toThrow(new RegExp(`${history} may have taken its place.*set-current`));
+  await expect(restored()).rejects.toThrow(new RegExp(`${history} has gained later revisions.*set-current`));
   expect((await verify()).stderr).toMatch(/^Warning: a restore .* would refuse: .*set-current/);
 
   await runTool("etcdctl", "backup", "set-current", store, history);

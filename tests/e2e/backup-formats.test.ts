@@ -193,6 +193,15 @@ test("the record names the current history among later ones, until the one that 
   await expect(findRestorePoint(directory, undefined)).rejects.toThrow(`${current} is current, but ${lost}`);
 });
 
+test("the record's revisions settle a history that is ahead, until it gains another", async () => {
+  const { current, ahead, state } = unpack("format-2-revisions");
+  const refusal = `${current} is current, but ${ahead} has gained later revisions`;
+  await expect(findRestorePoint(directory, undefined)).rejects.toThrow(refusal);
+  const gained = readdirSync(directory).find((name) => name.includes(ahead) && name.includes("-changes-"));
+  rmSync(join(directory, gained));
+  expect(await findRestorePoint(directory, undefined).then(restoredStateOf)).toEqual(state);
+});
+
 test("the first record of a store of 1.0.0 names the history that was there before the writer", async () => {
   const { identity } = unpack("format-2-1.0.0");
   const [{ id }] = await historiesIn(directory);

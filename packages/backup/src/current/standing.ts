@@ -146,19 +146,22 @@ export function lineOf(standing: Standing, id: string | undefined): readonly His
 
 /** The history with the id, or else the default one. Throws a `BackupError` that lists the choices. */
 export function chooseHistory(location: string, standing: Standing, id: string | undefined): History {
-  const { histories, current, undecided } = standing;
+  const { histories } = standing;
   if (histories.length === 0) throw new BackupError(`${location} has no full backup`);
   const chosen = id === undefined ? defaultHistory(standing) : histories.find((history) => history.id === id);
   if (chosen !== undefined) return chosen;
   const list = histories.map(({ id, newest }) => `${id} (revision ${newest.last} at ${newest.takenAt.toISOString()})`);
   const choices = `choose one with --history: ${list.join(", ")}`;
   if (id !== undefined) throw new BackupError(`${location} has no history ${JSON.stringify(id)}; ${choices}`);
-  const doubt =
-    current === undefined
-      ? "none is current"
-      : `${current.id} is current, but ${undecided.map((each) => each.id).join(" or ")} may have taken its place`;
   const count = histories.length === 1 ? "1 history" : `${histories.length} histories`;
   throw new BackupError(
-    `${location} has ${count}; ${choices}; ${doubt}; "etcdctl backup set-current" records the choice`,
+    `${location} has ${count}; ${choices}; ${doubtOf(standing)}; "etcdctl backup set-current" records the choice`,
   );
+}
+
+function doubtOf({ current, undecided, ahead }: Standing): string {
+  if (current === undefined) return "none is current";
+  const ids = undecided.map(({ id }) => id).join(" or ");
+  const reason = ahead.length === undecided.length ? "has gained later revisions" : "may have taken its place";
+  return `${current.id} is current, but ${ids} ${reason}`;
 }
