@@ -12,7 +12,7 @@ import type { Note } from "./environment.js";
 import { flagText, isBareNumber } from "./file-values.js";
 import { FlagValues, kindOf, withoutDays } from "./flag-values.js";
 import { type FlagSpec, flagNames, flagTable, isFlagName } from "./flags.js";
-import { legacyFlags } from "./legacy-flags.js";
+import { ignoredDiscovery, legacySettings } from "./legacy-flags.js";
 import { accepted, type Parsed, refused } from "./parsed.js";
 
 /** Leaves of the file by lower-case dotted path. Sequences are leaves; scalars are text, as they were written. */
@@ -21,7 +21,7 @@ type Leaves = Map<string, unknown>;
 /** The flag that each path sets. */
 const flagOfPath: ReadonlyMap<string, string> = new Map([
   ...flagNames.filter((flag) => flagTable[flag].file !== "").map((flag) => [flagTable[flag].file, flag] as const),
-  ...Array.from(legacyFlags.keys(), (name) => [name, name] as const),
+  ...Array.from(legacySettings.keys(), (name) => [name, name] as const),
 ]);
 
 export function readConfigFile(content: string | Uint8Array, notes: Note[]): Parsed<FlagValues> {
@@ -43,6 +43,7 @@ export function readConfigFile(content: string | Uint8Array, notes: Note[]): Par
       if (error !== undefined) return refused(`${path}: ${error}`);
     }
   }
+  if (leaves.get("discovery")) notes.push({ level: "warn", message: ignoredDiscovery("the key discovery") });
   if (unknown.length > 0) notes.push(unknownKeysNote(unknown));
   return accepted(values);
 }

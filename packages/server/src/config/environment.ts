@@ -5,7 +5,7 @@ import { hidden } from "@etcd-ts/cli/internal";
 import type { LogFields, LogLevel } from "../env.js";
 import type { FlagValues } from "./flag-values.js";
 import { environmentName, type FlagName, flagNames } from "./flags.js";
-import { legacyFlags } from "./legacy-flags.js";
+import { ignoredDiscovery, legacySettings } from "./legacy-flags.js";
 import { shownValue } from "./shown-values.js";
 
 /** Something to be logged as soon as there is a log. */
@@ -17,8 +17,10 @@ export interface Note {
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
+const discoveryVariable = "ETCD_DISCOVERY";
+
 /** Variables of etcd's that are no flags. */
-const otherVariables = ["ETCD_CLIENT_DEBUG", "ETCD_UNSUPPORTED_ARCH", "ETCD_VERIFY"];
+const otherVariables = ["ETCD_CLIENT_DEBUG", discoveryVariable, "ETCD_UNSUPPORTED_ARCH", "ETCD_VERIFY"];
 
 const backups = ["backup-dir", "backup-url"] as const;
 
@@ -49,7 +51,7 @@ const featureFlags: Readonly<Partial<Record<FlagName, readonly FlagName[]>>> = {
  */
 export function applyEnvironment(values: FlagValues, environment: Environment, notes: Note[]): string | undefined {
   const known = new Set(otherVariables);
-  for (const flag of [...flagNames, ...legacyFlags.keys()]) {
+  for (const flag of [...flagNames, ...legacySettings.keys()]) {
     const variable = environmentName(flag as FlagName);
     known.add(variable);
     const text = environment[variable] ?? "";
@@ -73,7 +75,7 @@ export function applyEnvironment(values: FlagValues, environment: Environment, n
       return `conflicting environment variable ${variable} is shadowed by corresponding command-line flag (either unset environment variable or disable flag)`;
     }
     const error = values.setText(flag, text);
-    if (error !== undefined && legacyFlags.has(flag)) {
+    if (error !== undefined && legacySettings.has(flag)) {
       // A name such as ETCD_DEBUG may belong to a script around the member.
       known.delete(variable);
       continue;
@@ -82,6 +84,7 @@ export function applyEnvironment(values: FlagValues, environment: Environment, n
     const fields = { "variable-name": variable, "variable-value": shownValue(flag, text) };
     notes.push({ level: "info", message: "recognized and used environment variable", fields });
   }
+  if (environment[discoveryVariable]) notes.push({ level: "warn", message: ignoredDiscovery(discoveryVariable) });
   for (const variable of Object.keys(environment)) {
     if (!variable.startsWith("ETCD_") || known.has(variable)) continue;
     // Unlike etcd, this hides the value, because a misspelt variable may hold a password.

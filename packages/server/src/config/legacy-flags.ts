@@ -1,6 +1,6 @@
 /**
- * Flags of etcd 3.4 to 3.6 that etcd 3.7 refuses. They are accepted as flags, variables and file keys, so that an
- * installer which still passes them can start a member. Source: etcd 3.6 server/embed/config.go, server/features.
+ * Flags of etcd 3.4 to 3.6 that etcd 3.7 refuses. They are accepted, so that an installer which still passes them can
+ * start a member. Source: etcd 3.6 server/embed/config.go, server/features.
  */
 
 import type { FeatureGate } from "./feature-gates.js";
@@ -36,7 +36,8 @@ const graduated: readonly FlagName[] = [
   "watch-progress-notify-interval",
 ];
 
-export const legacyFlags: ReadonlyMap<string, LegacyFlag> = new Map<string, LegacyFlag>([
+/** These are accepted as flags, variables and file keys. */
+export const legacySettings: ReadonlyMap<string, LegacyFlag> = new Map<string, LegacyFlag>([
   ...graduated.map((flag) => [`experimental-${flag}`, { flag }] as const),
   // The spelling of etcd 3.6's configuration file.
   ["experimental-snapshot-catch-up-entries", { flag: "snapshot-catchup-entries" }],
@@ -48,12 +49,8 @@ export const legacyFlags: ReadonlyMap<string, LegacyFlag> = new Map<string, Lega
   ["experimental-txn-mode-write-with-shared-buffer", { gate: "TxnModeWriteWithSharedBuffer" }],
   ["experimental-enable-v2v3", { kind: "string" }],
   ["enable-v2", { kind: "bool" }],
-  ["next-cluster-version-compatible", { kind: "bool" }],
-  // A member with data never used it. `buildInitialCluster` keeps one without data from founding a cluster of its own.
-  ["discovery", { kind: "string" }],
   ["discovery-proxy", { kind: "string" }],
   ["debug", { kind: "bool" }],
-  ["log-output", { flag: "log-outputs" }],
   ["log-package-levels", { kind: "string" }],
   // Started as a member, what was a v2 proxy would form a cluster of its own.
   ["proxy", { kind: "string", only: "off" }],
@@ -61,6 +58,26 @@ export const legacyFlags: ReadonlyMap<string, LegacyFlag> = new Map<string, Lega
     (name) => [`proxy-${name}`, { kind: "uint" }] as const,
   ),
 ]);
+
+/**
+ * The command line accepts three more. etcd 3.7 and earlier releases of etcd-ts start with any value in their variables
+ * and file keys, so those are never read.
+ */
+export const legacyFlags: ReadonlyMap<string, LegacyFlag> = new Map<string, LegacyFlag>([
+  ...legacySettings,
+  // A member with data never used it. `buildInitialCluster` keeps one without data from founding a cluster of its own.
+  ["discovery", { kind: "string" }],
+  ["log-output", { flag: "log-outputs" }],
+  ["next-cluster-version-compatible", { kind: "bool" }],
+]);
+
+/** The warning for the variable or the file key of `--discovery`. */
+export function ignoredDiscovery(setting: string): string {
+  return (
+    `${setting} is ignored, because etcd removed the v2 discovery. A member without data founds or joins a cluster by ` +
+    "its other settings. Without --initial-cluster, --discovery-endpoints, --discovery-srv or --join, it founds a cluster of its own"
+  );
+}
 
 /** Values that etcd 3.7 refuses for a flag that it still has. The flag's default takes their place. */
 export const legacyValues: ReadonlyMap<FlagName, string> = new Map([

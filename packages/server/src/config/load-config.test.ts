@@ -501,7 +501,8 @@ describe("settings of etcd 3.4 to 3.6", () => {
   ])("%s=%s only causes a warning, as a flag, a variable and a key", (flag, value) => {
     for (const result of sources(flag, value)) {
       expect(result.config).toEqual(config(["--name=a"]));
-      expect(JSON.stringify(result.notes.filter(({ level }) => level === "warn"))).toContain(flag);
+      const warnings = JSON.stringify(result.notes.filter(({ level }) => level === "warn"));
+      expect(warnings).toMatch(new RegExp(`${flag}|${environmentName(flag)}`));
     }
   });
 
@@ -509,13 +510,29 @@ describe("settings of etcd 3.4 to 3.6", () => {
     expect(config([flag])).toEqual(config([]));
   });
 
-  test("log-output sets the outputs", () => {
-    for (const result of sources("log-output", "stdout")) expect(result.config.log.outputs).toEqual(["stdout"]);
+  test("--log-output sets the outputs", () => {
+    expect(config(["--log-output=stdout"]).log.outputs).toEqual(["stdout"]);
   });
 
-  test("with a URL of the v2 discovery, a member without data founds no cluster of its own", () => {
-    for (const result of sources("discovery", "https://discovery.example.test/token")) {
-      expect(() => localCluster(result.config)).toThrow("a member without data needs --initial-cluster");
+  test.each([
+    ["log-output", "/missing/etcd.log"],
+    ["log-output", "default,stderr"],
+    ["log-output", "{ file: a }"],
+    ["discovery", "https://discovery.example.test/token"],
+    ["discovery", "[a, b]"],
+    ["discovery", "{ url: a }"],
+    ["next-cluster-version-compatible", "maybe"],
+  ])("%s=%s as a variable or a key is ignored, as by etcd 3.7 and earlier releases", (flag, value) => {
+    for (const result of sources(flag, value).slice(1)) expect(result.config).toEqual(config(["--name=a"]));
+  });
+
+  test("with a URL of the v2 discovery, the flag founds no cluster, and the variable and the key warn that they do", () => {
+    const [flag, ...others] = sources("discovery", "https://discovery.example.test/token");
+    expect(() => localCluster(flag.config)).toThrow("a member without data needs --initial-cluster");
+    for (const result of others) {
+      expect([...localCluster(result.config).keys()]).toEqual(["a"]);
+      expect(result.notes).toContainEqual({ level: "warn", message: expect.stringContaining("a cluster of its own") });
+      expect(JSON.stringify(result.notes)).not.toContain("example.test");
     }
   });
 });

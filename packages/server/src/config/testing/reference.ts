@@ -20,8 +20,10 @@ A member is configured by flags, variables or a file, with etcd's names, default
 - Durations are \`300ms\`, \`1h30m\` and so on, and \`--backup-retention\` also takes \`30d\`. In the file a bare number means nanoseconds, unless the table names a unit.
   One that is far too small causes a warning, or is refused if the setting is etcd-ts's own.
 - The \`--experimental-*\` settings of etcd 3.4 to 3.6 set their successors, with a warning. If both are set, the successor wins.
-  So does \`--log-output\`. Their other removed settings, such as \`--enable-v2\`, \`--logger=capnslog\` and \`--discovery\`, only cause a warning.
-- \`--proxy\` must be \`off\`. A member without data does not start from a \`--discovery\` URL; give it \`--initial-cluster\`.
+- Most other removed settings of those versions, such as \`--enable-v2\` and \`--logger=capnslog\`, only cause a warning. \`--proxy\` must be \`off\`.
+- The flag \`--log-output\` sets \`--log-outputs\`, with a warning. Its variable and its key are ignored, with a warning.
+- The v2 discovery is gone. \`ETCD_DISCOVERY\` and the key \`discovery\` are ignored, with a warning, so a member without data that is told of no
+  other members **founds a cluster of its own**. With the flag \`--discovery=URL\` such a member refuses to start. Give it \`--initial-cluster\`.
 - An unreadable flag ends the program with code 2, and a refused value with code 1. Two kinds of variables only cause a warning: an invalid \`ETCD_MEMORY\`,
   and one that tunes backups, \`--restore-from\` or \`--join\` while that feature is off.
 
