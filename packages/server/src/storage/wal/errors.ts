@@ -22,6 +22,7 @@ export class WalError extends Error {
  * - `removed`: a segment was deleted, moved or replaced while the log was open.
  * - `truncated`: a segment became shorter while the log was open.
  * - `exists`: a log is already there, or files of another program.
+ * - `missing`: the directory for a new log is behind a symbolic link that leads nowhere.
  */
 export type WalErrorCode =
   | "corrupt"
@@ -31,4 +32,5 @@ export type WalErrorCode =
   | "locked"
   | "removed"
   | "truncated"
-  | "exists";
+  | "exists"
+  | "missing";

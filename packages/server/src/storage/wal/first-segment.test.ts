@@ -45,3 +45,19 @@ test("a directory with other files is left alone, and the error names one to use
     await expect(Wal.create(testEnv(), root, metadata)).rejects.toThrow(`--wal-dir=${root}/wal`);
     expect(readdirSync(root)).toEqual(["notes.txt"]);
   }));
+
+test("a segment that was renamed to keep a copy is left alone, and does not prevent a new log", () =>
+  withDirectory(async (root) => {
+    const copy = "0000000000000000-0000000000000000.wal.bak";
+    writeFileSync(`${root}/${copy}`, "old");
+    await (await Wal.create(testEnv(), root, metadata)).close();
+    expect(await reopened(root)).toEqual(metadata);
+    expect(readdirSync(root)).toContain(copy);
+  }));
+
+test("a symbolic link to a missing directory is named as such, and its target is not made", () =>
+  withDirectory(async (root) => {
+    symlinkSync(`${root}/unmounted`, `${root}/link`);
+    await expect(Wal.create(testEnv(), `${root}/link`, metadata)).rejects.toThrow("mount its device");
+    expect(readdirSync(root)).toEqual(["link"]);
+  }));

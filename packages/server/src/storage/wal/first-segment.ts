@@ -3,13 +3,13 @@
  * be a mount point or a symbolic link, or have a parent that cannot be written.
  */
 
-import type { Disk } from "../../env.js";
+import { type Disk, DiskError } from "../../env.js";
 import { WalError } from "./errors.js";
 import { listSegments } from "./log-reader.js";
 import { isPreallocatedName, joinPath } from "./names.js";
 
-/** What a file system, a removed log, or a log that was set aside leaves in a directory. */
-const leftovers = /^(\.|lost\+found$|set-aside(\.tmp)?$)|\.wal\.broken$/;
+/** What a file system, a removed log, or a log that was set aside leaves in a directory, and renamed segments. */
+const leftovers = /^(\.|lost\+found$|set-aside(\.tmp)?$)|^[\da-f]{16}-[\da-f]{16}\.wal./;
 
 /** Whether the directory is missing, or holds neither a log nor files of other programs. */
 export async function isFreeForLog(disk: Disk, directory: string): Promise<boolean> {
@@ -24,7 +24,12 @@ export async function writeFirstSegment(
   bytes: readonly Uint8Array[],
 ): Promise<void> {
   await refuseUsed(disk, directory);
-  await disk.makeDirectory(directory);
+  await disk.makeDirectory(directory).catch((error: unknown) => {
+    if (!(error instanceof DiskError && error.code === "EEXIST")) throw error;
+    const reason =
+      "the path of the log has a symbolic link to a missing directory; mount its device, or create that directory";
+    throw new WalError("missing", reason, directory);
+  });
   const building = joinPath(directory, "0.tmp");
   const lock = await disk.lock(building);
   if (lock === undefined) throw new WalError("locked", "another process is creating a log", directory);
