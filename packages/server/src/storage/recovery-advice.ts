@@ -58,7 +58,7 @@ function isUnreadableWal(error: unknown): error is DiskError {
 export function explainWalError(error: unknown): unknown {
   if (isUnreadableWal(error)) {
     error.message = withAdvice(error.message, retryOrReplace);
-  } else if (error instanceof WalError && error.code !== "locked" && error.code !== "exists") {
+  } else if (error instanceof WalError && !["locked", "exists", "missing"].includes(error.code)) {
     error.message = withAdvice(error.message, replaceOrKeepDatabase);
   }
   return error;

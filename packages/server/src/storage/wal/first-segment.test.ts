@@ -1,5 +1,6 @@
 import { lstatSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { expect, test, vi } from "vitest";
+import { explainWalError } from "../recovery-advice.js";
 import { testEnv, withDirectory } from "./testing/directory.js";
 import { Wal } from "./wal.js";
 
@@ -58,6 +59,8 @@ test("a segment that was renamed to keep a copy is left alone, and does not prev
 test("a symbolic link to a missing directory is named as such, and its target is not made", () =>
   withDirectory(async (root) => {
     symlinkSync(`${root}/unmounted`, `${root}/link`);
-    await expect(Wal.create(testEnv(), `${root}/link`, metadata)).rejects.toThrow("mount its device");
+    const { message } = await Wal.create(testEnv(), `${root}/link`, metadata).catch(explainWalError);
+    expect(message).toContain("mount its device");
+    expect(message).not.toContain("replace this member");
     expect(readdirSync(root)).toEqual(["link"]);
   }));
