@@ -1,5 +1,6 @@
 import { lstatSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { expect, test, vi } from "vitest";
+import { explainWalError } from "../recovery-advice.js";
 import { testEnv, withDirectory } from "./testing/directory.js";
 import { Wal } from "./wal.js";
 
@@ -44,4 +45,22 @@ test("a directory with other files is left alone, and the error names one to use
     writeFileSync(`${root}/notes.txt`, "");
     await expect(Wal.create(testEnv(), root, metadata)).rejects.toThrow(`--wal-dir=${root}/wal`);
     expect(readdirSync(root)).toEqual(["notes.txt"]);
+  }));
+
+test("a segment that was renamed to keep a copy is left alone, and does not prevent a new log", () =>
+  withDirectory(async (root) => {
+    const copy = "0000000000000000-0000000000000000.wal.bak";
+    writeFileSync(`${root}/${copy}`, "old");
+    await (await Wal.create(testEnv(), root, metadata)).close();
+    expect(await reopened(root)).toEqual(metadata);
+    expect(readdirSync(root)).toContain(copy);
+  }));
+
+test("a symbolic link to a missing directory is named as such, and its target is not made", () =>
+  withDirectory(async (root) => {
+    symlinkSync(`${root}/unmounted`, `${root}/link`);
+    const { message } = await Wal.create(testEnv(), `${root}/link`, metadata).catch(explainWalError);
+    expect(message).toContain("mount its device");
+    expect(message).not.toContain("replace this member");
+    expect(readdirSync(root)).toEqual(["link"]);
   }));
