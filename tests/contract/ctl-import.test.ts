@@ -172,6 +172,15 @@ test("an old export does not take a key from the lease that holds it now", async
   expect((await client.kv.get("/p/leader")).kvs[0]?.lease).toBe(former.id);
 });
 
+test.each(["skip", "grant", "detach"])("--missing-leases=%s leaves a key to its new owner", async (policy) => {
+  const { id } = await client.lease.grant(600);
+  await client.kv.put("/p/leader", "present", { lease: id });
+  const file = '{"keys":[{"key":"/p/leader","value":"former","lease":"1234","ttl":600}]}';
+  const { out } = await ctl(`import - --missing-leases=${policy} --apply`, file);
+  expect(out).toContain("! /p/leader  (skipped, because another lease holds it now)");
+  expect(await stored()).toEqual({ "/p/leader": "present" });
+});
+
 test("a key keeps its lease, and one whose lease has ended is written only on request", async () => {
   const leaseOf = async () => (await client.kv.get("/p/a")).kvs[0]?.lease;
   const { id } = await client.lease.grant(600);

@@ -46,9 +46,9 @@ export async function makePlan(io: Io, cluster: Cluster, input: Input, options: 
   };
 }
 
-/** An old export must not hand a lock or a leader's key back to a former owner whose lease is still alive. */
-function hasOtherLease({ lease, isLeaseMissing, current }: Planned): boolean {
-  if (lease === undefined || isLeaseMissing || current === undefined) return false;
+/** An old export must not take a lock or a leader's key from its present owner, whether or not the former lease exists. */
+function hasOtherLease({ lease, current }: Planned): boolean {
+  if (lease === undefined || current === undefined) return false;
   return current.lease !== "0" && current.lease !== lease.id;
 }
 
@@ -91,11 +91,11 @@ export function* planLines(plan: Plan, options: ImportOptions): Generator<string
   for (const entry of writes) yield writeLine(entry, options);
   for (const { key, shownValue } of deletions) yield `- ${keyText(key)}${options.hidesValues ? "" : `  ${shownValue}`}`;
   const why = options.policy === "grant" ? " and the file has no TTL for it" : "";
-  for (const { key, isLeaseMissing } of skipped) {
-    const cause = isLeaseMissing
-      ? `its lease does not exist${why}; see --missing-leases`
-      : "another lease holds it now";
-    yield `! ${keyText(key)}  (skipped, because ${cause})`;
+  for (const entry of skipped) {
+    const cause = hasOtherLease(entry)
+      ? "another lease holds it now"
+      : `its lease does not exist${why}; see --missing-leases`;
+    yield `! ${keyText(entry.key)}  (skipped, because ${cause})`;
   }
   for (const key of spared) yield `! ${keyText(key)}  (not deleted, because it has a lease)`;
   const created = createdCount(writes);

@@ -27,11 +27,12 @@ export class JsonDocument {
     const offset = error?.offset ?? 0;
     const near = this.#text.slice(offset, offset + 30).split(/[\r\n]/)[0] ?? "";
     const previous = { offset: this.#text.slice(0, offset).trimEnd().length - 1 };
-    if (/^(\/[/*]|#)/.test(near)) return this.error({ kind: "jsonComment" }, { offset });
-    if (/^[\]}]/.test(near) && this.#text[previous.offset] === ",")
-      return this.error({ kind: "trailingComma" }, previous);
+    const [before, isClosing] = [this.#text[previous.offset], /^[\]}]/.test(near)];
+    // After a colon, #fff or //host is more likely a value that lacks its quotes.
+    if (/^(\/[/*]|#)/.test(near) && before !== ":") return this.error({ kind: "jsonComment" }, { offset });
+    if (isClosing && before === ",") return this.error({ kind: "trailingComma" }, previous);
     const wantsComma = error !== undefined && printParseErrorCode(error.error) === "CommaExpected";
-    if (wantsComma && near !== "" && /[\r\n]/.test(this.#text.slice(previous.offset, offset))) {
+    if (wantsComma && !isClosing && near !== "" && /[\r\n]/.test(this.#text.slice(previous.offset, offset))) {
       return this.error({ kind: "missingComma" }, previous);
     }
     return this.error({ kind: "syntax", near }, { offset });

@@ -80,6 +80,8 @@ test.each([
     fileWith('{"key":"a","value":"b"}\r\n\r\n{"key":"c","value":"d"}'),
     "line 3: missingComma",
   ],
+  ["a list that is not closed", '{"keys":[\n{"key":"a","value":"b"}\n}', "line 3: syntax }"],
+  ["a colour without quotes", fileWith('{"key":"a","value": #fff}'), "line 3: syntax #fff}"],
   ["a line that was commented out", fileWith('// {"key":"a","value":"b"}'), "line 3: jsonComment"],
   ["a comment as in YAML", fileWith("# a"), "line 3: jsonComment"],
   ["a quote within a value", fileWith('{"key":"a","value":"b""c"}'), 'line 3: syntax "c"}'],
