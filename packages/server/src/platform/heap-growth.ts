@@ -17,6 +17,8 @@ const calmMs = 10_000;
 /** How far the old generation may grow beyond its live size. The larger is the most that V8 chooses by itself. */
 const calmPercent = 75;
 const roomyPercent = 300;
+/** A collection stops the event loop for a time that grows with the heap. A larger one is left to V8. */
+const collectedBytesMax = 32 << 20;
 /** With less memory the collections are worth their time. */
 const memoryBytesMin = 2 ** 30;
 /** That of Node 20. No gain from more room has been measured with later versions. */
@@ -41,6 +43,11 @@ export class HeapGrowth {
     this.#ports = ports;
   }
 
+  /** A start allocates much that stays, so it begins with room. */
+  start(): void {
+    this.#giveRoom();
+  }
+
   collected(kind: "minor" | "major", atMs: number): void {
     if (atMs - this.#secondBeganMs >= 1000) {
       // It is set each time, because V8 resets it when a thread starts.
@@ -52,10 +59,13 @@ export class HeapGrowth {
     if (kind === "minor") {
       if (++this.#minorCount === minorCountMax) this.#ports.allowYoungGrowth(true);
     } else if (this.#roomyMajorCount !== undefined) this.#roomyMajorCount++;
-    else if (++this.#majorCount === majorCountMax && this.#ports.giveOldRoom !== undefined) {
-      this.#ports.giveOldRoom(true);
-      this.#beginPeriod();
-    }
+    else if (++this.#majorCount === majorCountMax) this.#giveRoom();
+  }
+
+  #giveRoom(): void {
+    if (this.#ports.giveOldRoom === undefined) return;
+    this.#ports.giveOldRoom(true);
+    this.#beginPeriod();
   }
 
   #beginPeriod(): void {
@@ -72,14 +82,17 @@ export class HeapGrowth {
 export function controlHeapGrowth(heap: Heap, memoryBytes: number): void {
   if (v8Major === undefined) return;
   const mayGiveRoom = v8Major <= v8MajorMax && memoryBytes >= memoryBytesMin;
-  const giveOldRoom = (hasRoom: boolean): void =>
+  const giveOldRoom = (hasRoom: boolean): void => {
     setV8Flags([`--heap-growing-percent=${hasRoom ? roomyPercent : calmPercent}`]);
-  if (mayGiveRoom) giveOldRoom(false);
+    // V8 sets its next limit only at a full collection, and malloc would keep the memory of the garbage until then.
+    if (!hasRoom && heap.measure().objectBytes <= collectedBytesMax) heap.collect();
+  };
   const growth = new HeapGrowth({
     allowYoungGrowth: (isAllowed) => heap.allowYoungGrowth(isAllowed),
     giveOldRoom: mayGiveRoom ? giveOldRoom : undefined,
     setTimer: (delayMs, callback) => void setTimeout(callback, delayMs).unref(),
   });
+  growth.start();
   new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
       const { kind } = (entry as { readonly detail?: unknown }).detail as NodeGCPerformanceDetail;
