@@ -18,7 +18,7 @@ function setUp({ mayGiveRoom = true } = {}) {
 
 test("the young generation grows only while its collections are frequent", () => {
   const { state, collect } = setUp();
-  collect("minor", 100, 100);
+  collect("minor", 100, 200);
   expect(state.mayYoungGrow).toBe(false);
   collect("minor", 60, 10);
   expect(state.mayYoungGrow).toBe(true);

@@ -8,8 +8,8 @@ import { setTimeout } from "@etcd-ts/grpc/internal";
 import type { Heap } from "./garbage-limit.js";
 import { setV8Flags, v8Major } from "./v8-flags.js";
 
-/** The young generation may grow while so many of its collections take less than a second. */
-const minorCountMax = 40;
+/** The young generation may grow while it is collected so often in a second. */
+const minorCountMax = 10;
 /** The old generation gets more room after so many full collections in a second. */
 const majorCountMax = 2;
 /** It loses that room after a period with fewer than `majorCountMax` full collections. */
