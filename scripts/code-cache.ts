@@ -13,9 +13,9 @@ import type { Member } from "../harness/member.js";
 import { Side } from "../harness/side.js";
 import { Trio } from "../harness/trio.js";
 
-/** A cache serves only the flags that it was written under. V8's default, given explicitly, keeps a member from changing this one. */
-const defaultHeapGrowth = "--heap-growing-percent=0";
-const remembering = [process.execPath, defaultHeapGrowth, fileURLToPath(new URL("remember-code.js", import.meta.url))];
+/** A cache serves only the flags that it was written under. V8's defaults, given explicitly, keep a member from changing these. */
+const defaultHeapGrowth = ["--heap-growing-percent=0", "--semi-space-growth-factor=2"];
+const remembering = [process.execPath, ...defaultHeapGrowth, fileURLToPath(new URL("remember-code.js", import.meta.url))];
 /** Enough for each function on a write's way to have run, and few enough to take no second. */
 const puts = 500;
 const commands = [
