@@ -13,6 +13,7 @@ import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { hexId } from "../peers/identity.js";
 import { rejoinOrUnmount } from "../storage/recovery-advice.js";
 import { WalError } from "../storage/wal/errors.js";
+import { makeLogDirectory } from "../storage/wal/first-segment.js";
 import { Callers } from "./callers.js";
 import { clusterNameOf } from "./cluster-name.js";
 import { ClusterSize } from "./cluster-size.js";
@@ -161,7 +162,11 @@ export class AutoMembership {
     if (decision?.hasStarted === false && !isForced) return this.#openFirstTime(ports, decision, { isResumed: true });
     if (files === "none")
       return this.#enter(ports, { isEmpty: true, agreed: record?.kind === "agreed" ? record : undefined });
-    if (files === "leftovers") return this.#enterAgain(ports, "its write-ahead log is missing");
+    if (files === "leftovers") {
+      // The old id is given up only if a new log can be made. Behind a dangling link, the old log may well be intact.
+      if (config.walDir !== undefined) await makeLogDirectory(env.disk, config.walDir);
+      return this.#enterAgain(ports, "its write-ahead log is missing");
+    }
     if (record?.kind === "removed" && record.finding !== undefined && !isForced) {
       return this.#enterAgain(ports, record.finding, record);
     }

@@ -16,6 +16,16 @@ export async function isFreeForLog(disk: Disk, directory: string): Promise<boole
   return (await disk.list(directory)).every((name) => isPreallocatedName(name) || leftovers.test(name));
 }
 
+/** Rejects with `WalError` if the path has a symbolic link that leads nowhere. */
+export async function makeLogDirectory(disk: Disk, directory: string): Promise<void> {
+  await disk.makeDirectory(directory).catch((error: unknown) => {
+    if (!(error instanceof DiskError && error.code === "EEXIST")) throw error;
+    const reason =
+      "the path of the log has a symbolic link to a missing directory; mount its device, or create that directory";
+    throw new WalError("missing", reason, directory);
+  });
+}
+
 /** The segment gets its name when it is durable, so a crash leaves either a whole log or none. */
 export async function writeFirstSegment(
   disk: Disk,
@@ -24,12 +34,7 @@ export async function writeFirstSegment(
   bytes: readonly Uint8Array[],
 ): Promise<void> {
   await refuseUsed(disk, directory);
-  await disk.makeDirectory(directory).catch((error: unknown) => {
-    if (!(error instanceof DiskError && error.code === "EEXIST")) throw error;
-    const reason =
-      "the path of the log has a symbolic link to a missing directory; mount its device, or create that directory";
-    throw new WalError("missing", reason, directory);
-  });
+  await makeLogDirectory(disk, directory);
   const building = joinPath(directory, "0.tmp");
   const lock = await disk.lock(building);
   if (lock === undefined) throw new WalError("locked", "another process is creating a log", directory);
