@@ -15,7 +15,11 @@ import { Trio } from "../harness/trio.js";
 
 /** A cache serves only the flags that it was written under. V8's defaults, given explicitly, keep a member from changing these. */
 const defaultHeapGrowth = ["--heap-growing-percent=0", "--semi-space-growth-factor=2"];
-const remembering = [process.execPath, ...defaultHeapGrowth, fileURLToPath(new URL("remember-code.js", import.meta.url))];
+const remembering = [
+  process.execPath,
+  ...defaultHeapGrowth,
+  fileURLToPath(new URL("remember-code.js", import.meta.url)),
+];
 /** Enough for each function on a write's way to have run, and few enough to take no second. */
 const puts = 500;
 const commands = [

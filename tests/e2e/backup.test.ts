@@ -533,6 +533,9 @@ test("etcdctl backs up, lists and verifies; etcdutl restores a revision with its
     ),
   );
   const failure = await etcdctl("backup", "verify", directory, "-w", "json").catch((error) => error);
-  expect(failure).toMatchObject({ code: 1, stderr: "Error: the backups have 1 problem\n" });
+  expect(failure.code).toBe(1);
+  expect(failure.stderr).toMatch(
+    /^Warning: a restore .* would refuse: .* has 2 histories.*\nError: the backups have 1 problem\n$/,
+  );
   expect(JSON.parse(failure.stdout).map(({ problems }) => problems.length)).toEqual([1, 0]);
 });

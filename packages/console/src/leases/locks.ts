@@ -5,8 +5,8 @@
  * Source: etcd client/v3/concurrency/mutex.go, election.go.
  */
 
-import type { ByteText } from "../basics/bytes.js";
 import { mapConcurrently } from "@etcd-ts/ctl/internal/transfer";
+import type { ByteText } from "../basics/bytes.js";
 import { formatId } from "../basics/format.js";
 import type { KeyRange } from "../basics/ranges.js";
 import { type Api, type KeyValue, prefixRange } from "../gateway/api.js";

@@ -11,7 +11,8 @@ function setUp({ mayGiveRoom = true } = {}) {
     setTimer: (_, callback) => timers.push(callback),
   });
   const collect = (kind, count, everyMs) => {
-    for (let i = 0; i < count; i++) growth.collected(kind, (nowMs += everyMs));
+    for (let i = 1; i <= count; i++) growth.collected(kind, nowMs + i * everyMs);
+    nowMs += count * everyMs;
   };
   return { state, collect, timers };
 }

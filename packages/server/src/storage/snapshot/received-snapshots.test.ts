@@ -398,7 +398,7 @@ test("an image that does not fit leaves the earlier file of its name, and nothin
   expect([readdirSync(root), readFileSync(`${root}/saved.db`).length]).toEqual([["saved.db", "source"], size]);
 });
 
-test.each([/\.wal$/, /CURRENT/])("a restore without room for %s leaves nothing that stops the next", async (paths) => {
+test.each([/log\/0/, /CURRENT/])("a restore without room for %s leaves nothing that stops the next", async (paths) => {
   await save(`${root}/saved.db`);
   const openFiles = fillDiskFor(paths);
   const url = "http://127.0.0.1:2380";
@@ -407,7 +407,7 @@ test.each([/\.wal$/, /CURRENT/])("a restore without room for %s leaves nothing t
     ...{ name: "a", initialCluster: `a=${url}`, initialClusterToken: "", advertisedPeerUrls: [url] },
   });
   await expect(restoring).rejects.toThrow("ENOSPC");
-  expect([readdirSync(`${root}/data`), await env.disk.exists(`${root}/log`), openFiles.size]).toEqual([[], false, 0]);
+  expect([readdirSync(`${root}/data`), await env.disk.list(`${root}/log`), openFiles.size]).toEqual([[], [], 0]);
 });
 
 test("withRowStream makes a stream that a member takes", async () => {
