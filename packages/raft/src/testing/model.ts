@@ -198,7 +198,7 @@ class ModelGroup {
       checkQuorum,
       stepDownOnRemoval: random.chance(0.5),
       disableProposalForwarding: random.chance(0.2),
-      thrifty: random.chance(0.5),
+      thrifty: seed % 2 === 0,
     };
     const count = random.between(1, 7);
     const voters = Array.from({ length: count }, (_, i) => BigInt(i + 1));

@@ -372,7 +372,8 @@ function fillDiskFor(paths: RegExp): Set<unknown> {
     const file = await open(path, mode);
     if (!paths.test(path)) return file;
     openFiles.add(file);
-    return { write: fail, writeAndSync: fail, close: () => file.close().then(() => openFiles.delete(file)) };
+    const close = () => file.close().then(() => openFiles.delete(file));
+    return { write: fail, writeAndSync: fail, truncate: (length) => file.truncate(length), close };
   });
   onTestFinished(() => spy.mockRestore());
   return openFiles;

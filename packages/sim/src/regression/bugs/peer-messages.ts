@@ -25,7 +25,7 @@ export const peerMessagesBugs: readonly Bug[] = [
     find: "raft.respondToRead(message, index); return; }",
     replace:
       "const last = readOnly.heartbeatContext(); if (last !== undefined) confirmReads(raft, message.from, readOnly.position(last)); raft.respondToRead(message, index); return; }",
-    replay: { seed: 1, overrides: deposedLeaders },
+    replay: { seed: 12, overrides: deposedLeaders },
   },
   {
     name: "read-request-without-quorum",
@@ -33,7 +33,7 @@ export const peerMessagesBugs: readonly Bug[] = [
     file: "raft/src/step-leader.ts",
     find: "raft.tracker.isQuorum([raft.id, from]);",
     replace: "from !== none;",
-    replay: { seed: 1, overrides: { ...deposedLeaders, members: 5, faults: ["split"] } },
+    replay: { seed: 21, overrides: { ...deposedLeaders, members: 5, faults: ["split"] } },
   },
   {
     name: "last-quorum-confirms-again",
@@ -44,13 +44,13 @@ export const peerMessagesBugs: readonly Bug[] = [
     replay: { seed: 1, overrides: deposedLeaders },
   },
   {
-    name: "commit-notice-unchecked",
-    history: "a follower that does not respond to a commit notice does not compare its log with the leader's either",
+    name: "commit-notice-acknowledges",
+    history: "a leader that expects no response to a commit notice takes the entries before it for acknowledged",
     file: "raft/src/raft.ts",
-    find: "if (index < this.log.committed) {",
+    find: "to.sentCommit(committed);",
     replace:
-      "const noticed = Math.min(message.commit, this.log.lastIndex()); if (entries.length === 0 && noticed > this.log.committed) return void this.log.commitTo(noticed); if (index < this.log.committed) {",
-    replay: { seed: 1, overrides: { ...small, faults: ["isolate"], leaderChance: 0.8 } },
+      'to.sentCommit(committed); if (entries.length === 0 && to.state === "replicate") to.acknowledge(prevIndex);',
+    replay: { seed: 1, overrides: { ...small, faults: ["isolate"] } },
   },
   {
     name: "held-commit-in-heartbeat",
@@ -59,7 +59,7 @@ export const peerMessagesBugs: readonly Bug[] = [
     find: "if (notice !== undefined) sent.push(notice); sent.push(message);",
     replace:
       "if (notice !== undefined) sent.push(notice); sent.push({ ...message, commit: this.#take(to)?.commit ?? message.commit });",
-    replay: { seed: 1, overrides: { ...small, faults: ["delay"], heldMsMax: 200, requestsPerSecond: 20 } },
+    replay: { seed: 2, overrides: { ...small, faults: ["delay"], heldMsMax: 200, requestsPerSecond: 20 } },
   },
   {
     name: "lost-append-never-probed",
