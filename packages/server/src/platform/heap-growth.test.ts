@@ -21,17 +21,17 @@ test("the young generation grows only while its collections are frequent", () =>
   const { state, collect } = setUp();
   collect("minor", 100, 200);
   expect(state.mayYoungGrow).toBe(false);
-  collect("minor", 60, 10);
+  collect("minor", 100, 10);
   expect(state.mayYoungGrow).toBe(true);
-  collect("minor", 1, 1000);
+  collect("minor", 1, 5000);
   expect(state.mayYoungGrow).toBe(false);
 });
 
 test("the old generation has more room from frequent full collections until a calm period", () => {
   const { state, collect, timers } = setUp();
-  collect("major", 10, 2000);
+  collect("major", 10, 3000);
   expect(state.hasRoom).toBe(false);
-  collect("major", 6, 200);
+  collect("major", 9, 200);
   timers.shift()();
   expect(state.hasRoom).toBe(true);
   collect("major", 1, 5000);

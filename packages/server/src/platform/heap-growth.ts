@@ -8,14 +8,16 @@ import { setTimeout } from "@etcd-ts/grpc/internal";
 import type { Heap } from "./garbage-limit.js";
 import { setV8Flags, v8Major } from "./v8-flags.js";
 
-/** The young generation may grow while it is collected so often in a second. */
-const minorCountMax = 10;
-/** The old generation gets more room after so many full collections in a second. */
-const majorCountMax = 2;
+/** Collections are counted over so long, because one long request is no reason to keep more memory for ever. */
+const windowMs = 5000;
+/** The young generation may grow after so many of its collections in a window. */
+const minorCountMax = 50;
+/** The old generation gets more room after so many full collections in a window. */
+const majorCountMax = 3;
 /** It loses that room after a period with fewer than `majorCountMax` full collections. */
 const calmMs = 10_000;
 /** How far the old generation may grow beyond its live size. The larger is the most that V8 chooses by itself. */
-const calmPercent = 75;
+const calmPercent = 50;
 const roomyPercent = 300;
 /** A collection stops the event loop for a time that grows with the heap. A larger one is left to V8. */
 const collectedBytesMax = 32 << 20;
@@ -33,7 +35,7 @@ export interface GrowthPorts {
 
 export class HeapGrowth {
   readonly #ports: GrowthPorts;
-  #secondBeganMs = Number.NEGATIVE_INFINITY;
+  #windowBeganMs = Number.NEGATIVE_INFINITY;
   #minorCount = 0;
   #majorCount = 0;
   /** The full collections of the current period, while the old generation has room. */
@@ -49,10 +51,10 @@ export class HeapGrowth {
   }
 
   collected(kind: "minor" | "major", atMs: number): void {
-    if (atMs - this.#secondBeganMs >= 1000) {
+    if (atMs - this.#windowBeganMs >= windowMs) {
       // It is set each time, because V8 resets it when a thread starts.
       this.#ports.allowYoungGrowth(false);
-      this.#secondBeganMs = atMs;
+      this.#windowBeganMs = atMs;
       this.#minorCount = 0;
       this.#majorCount = 0;
     }

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { blockKind, encodeBlock } from "./block.js";
-import { TreeCache } from "./block-cache.js";
+import { BlockCache, TreeCache } from "./block-cache.js";
 
 test.each([
   { rowBytes: 300, cachedAtLeast: 200, cachedAtMost: 200 },
@@ -19,4 +19,14 @@ test.each([
   const cached = ids.filter((id) => cache.leaf(id) !== undefined).length;
   expect(cached).toBeGreaterThanOrEqual(wanted.cachedAtLeast);
   expect(cached).toBeLessThanOrEqual(wanted.cachedAtMost);
+});
+
+test("a cleared cache has no block, and uses its memory again", () => {
+  const row = { key: Uint8Array.of(1), value: Uint8Array.of(2), checksum: 0 };
+  const leaf = encodeBlock(blockKind.leaf, [row], (size) => new Uint8Array(size));
+  const cache = new BlockCache(0);
+  const { buffer } = cache.add(1, leaf, {}).bytes;
+  cache.clear();
+  expect(cache.get(1)).toBeUndefined();
+  expect(cache.add(2, leaf, {}).bytes.buffer).toBe(buffer);
 });

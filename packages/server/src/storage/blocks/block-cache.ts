@@ -62,6 +62,15 @@ export class BlockCache {
     return block;
   }
 
+  /** Forgets all blocks, and keeps one segment for the next. */
+  clear(): void {
+    this.#blocks.clear();
+    const bytes = this.#segments.splice(0).at(-1)?.bytes;
+    if (bytes === undefined) return;
+    this.#segments.push({ bytes, ids: [] });
+    this.#usedBytes = 0;
+  }
+
   #nextSegment(): void {
     let bytes: Uint8Array | undefined;
     while (this.#segments.length > 0 && (this.#segments.length + 1) * segmentBytes > this.limitBytes) {

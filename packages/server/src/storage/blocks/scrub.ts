@@ -27,6 +27,8 @@ export interface ScrubReport {
 }
 
 const buffer = new BlockBuffer();
+/** Holds the branches of one step. A new one for each step would leave as much garbage as there are data. */
+const cache = new TreeCache();
 /** What a damaged block counts as, so that a step through nothing but damage ends, too. */
 const damagedBlockBytes = 4096;
 
@@ -37,7 +39,8 @@ export function scrubBlocks(
   from: ScrubPosition | undefined,
   bytesMax: number,
 ): ScrubReport {
-  const reader = new TreeReader(source, root, new TreeCache());
+  cache.branches.clear();
+  const reader = new TreeReader(source, root, cache);
   const findings: ScrubFinding[] = [];
   if (from === undefined && !isStored(source, root))
     findings.push({ text: "its root is not the one that was written" });
