@@ -289,6 +289,9 @@ memory-limit-bytes: 0
 # During a run of quick writes, send entries every 10 ms to a follower that has no clients and that the quorum does not need.
 follower-pacing: true
 
+# Serve clients while this member is a learner. Add it with `etcdctl member add --learner` first. It cannot be combined with --join.
+replica: false
+
 # Serve the console, a web page for managing the cluster, at /console/ of the client URLs. It needs the JSON gateway.
 enable-console: true
 

@@ -277,6 +277,7 @@ function settingsOf(config: MemberConfig, memberLimits: MemberLimits = {}): Memb
     pacing: config.followerPacing === false ? noPacing : (memberLimits.pacing ?? pacingLimits),
     hastensFirstElection: config.initialElectionTickAdvance,
     preVote: config.preVote,
+    replica: config.replica,
   };
 }
 

@@ -371,6 +371,8 @@ export const flags = {
     help: "Memory that the member may use. It sizes caches, buffers, queues and the quota on keys and leases. 0 takes the limit of the container, or the machine's memory." },
   "follower-pacing": { kind: "bool", default: "true", file: "follower-pacing", support: "full", group: "etcd-ts",
     help: "During a run of quick writes, send entries every 10 ms to a follower that has no clients and that the quorum does not need." },
+  replica: { kind: "bool", default: "false", file: "replica", support: "full", group: "etcd-ts",
+    help: "Serve clients while this member is a learner. Add it with `etcdctl member add --learner` first. It cannot be combined with --join." },
   "enable-console": { kind: "bool", default: "true", file: "enable-console", support: "full", group: "etcd-ts",
     help: "Serve the console, a web page for managing the cluster, at /console/ of the client URLs. It needs the JSON gateway." },
   "cluster-active-size": { kind: "ignored", default: "", file: "", support: "inert", group: "Ignored",

@@ -29,6 +29,7 @@ test.each([
   [`${base} --cluster-size=10`, "from 1 to 9"],
   [`${base} --initial-cluster-state=existing`, "cannot be combined with --initial-cluster-state"],
   [`${base} --memory`, "cannot be combined with --memory"],
+  [`${base} --replica`, "cannot be combined with --replica"],
   [`${base} --max-learners=0`, "at least 1"],
   [`${base} --name=alpha`, "ends in an ordinal"],
   [`${base} --initial-advertise-peer-urls=http://10.0.0.1:2380`, "needs the host etcd-4.etcd.svc"],

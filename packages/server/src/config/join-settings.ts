@@ -51,6 +51,12 @@ export function buildJoin(values: FlagValues, peerUrls: readonly MemberUrl[]): J
   const conflict = otherBootstrapFlags.find((flag) => isChanged(values, flag));
   if (conflict !== undefined) throw new InvalidConfig(`--join cannot be combined with --${conflict}`);
   if (values.get("memory")) throw new InvalidConfig("--join cannot be combined with --memory");
+  if (values.get("replica")) {
+    throw new InvalidConfig(
+      "--join cannot be combined with --replica: add a replica with `etcdctl member add --learner`, and start it " +
+        "with the --initial-cluster that this prints",
+    );
+  }
   if (values.get("max-learners") < 1) throw new InvalidConfig("--join needs --max-learners of at least 1");
   if (/[,=]/.test(values.get("name"))) throw new InvalidConfig('--join needs a --name without "," and "="');
   const target = buildTarget(values, peerUrls);

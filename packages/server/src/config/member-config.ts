@@ -34,6 +34,8 @@ export interface MemberConfig {
   readonly followerPacing?: boolean;
   readonly strictReconfigCheck: boolean;
   readonly maxLearners: number;
+  /** Whether the member serves clients while it is a learner. The default is false. */
+  readonly replica?: boolean;
 
   readonly listenPeerUrls: readonly MemberUrl[];
   readonly listenClientUrls: readonly MemberUrl[];

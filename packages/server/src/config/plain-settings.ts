@@ -58,6 +58,7 @@ export function buildPlainSettings(values: FlagValues, notes: Note[]): PlainSett
     followerPacing: values.get("follower-pacing"),
     strictReconfigCheck: values.get("strict-reconfig-check"),
     maxLearners: values.get("max-learners"),
+    replica: values.get("replica"),
     initialClusterState: values.get("initial-cluster-state") === "existing" ? "existing" : "new",
     initialClusterToken: values.get("initial-cluster-token"),
     discoverySrv: values.get("discovery-srv"),

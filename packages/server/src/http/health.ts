@@ -15,6 +15,7 @@ export interface HealthProbe {
   /** Whether this member has found its own data to be wrong, which raises no alarm. */
   isCorrupt?(): boolean;
   hasLeader(): boolean;
+  /** Whether it refuses clients because it is a learner, which a replica does not. */
   isLearner(): boolean;
   /** Reads any one key from this member's own data; undefined when that went well, else the error's text. */
   serializableRead(): Promise<string | undefined>;

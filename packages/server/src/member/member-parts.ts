@@ -43,6 +43,8 @@ export interface MemberSettings extends ConsensusSettings {
   /** The thresholds above which an apply or a read, and a unary call, are logged as slow. */
   readonly warningApplyMs: number;
   readonly warningUnaryRequestMs: number;
+  /** @internal The value of `--replica`. */
+  readonly replica?: boolean | undefined;
 }
 
 /** A request to promote a learner to a voter. */

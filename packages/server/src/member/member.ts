@@ -244,6 +244,11 @@ export class Member {
     return this.membership.member(this.memberId)?.isLearner ?? false;
   }
 
+  /** @internal Whether this member is a learner that serves clients. */
+  get isReplica(): boolean {
+    return this.settings.replica === true && this.isLearner;
+  }
+
   get committedIndex(): number {
     return this.#consensus.committedIndex;
   }

@@ -27,7 +27,7 @@ export function memberProbe(member: Member, isServingClients: () => boolean = ()
     alarms: () => member.alarms.get(0).map((alarm) => alarmNames[alarm.alarm] ?? "UNKNOWN"),
     isCorrupt: () => member.quarantine.finding !== undefined,
     hasLeader: () => member.leader !== 0n,
-    isLearner: () => member.isLearner,
+    isLearner: () => member.isLearner && !member.isReplica,
     serializableRead: () => Promise.resolve(undefined),
     linearizableRead: () =>
       new Promise((resolve) => {

@@ -78,6 +78,12 @@ test("a learner answers for itself only", () => {
   expect(ask(maintenance.status.path)).toBe("answered");
 });
 
+test("a replica serves what a voter serves", () => {
+  Object.assign(member, { isLearner: true, isReplica: true });
+  expect(ask(kv.put.path)).toBe("answered");
+  expect(ask(kv.range.path, messageBytes(kv.range.request, {}))).toBe("answered");
+});
+
 test("what is root's alone, and what is every user's, is refused at admission", () => {
   expect(ask(maintenance.defragment.path)).toBe("etcdserver: permission denied");
   expect(ask(maintenance.status.path)).toBe("answered");

@@ -37,6 +37,8 @@ export interface AdmittingMember {
   /** Whether the next leader is being elected right now, so that a request can wait for it. */
   readonly isChangingLeader?: boolean;
   readonly isLearner: boolean;
+  /** A replica is a learner that serves what a voter serves. */
+  readonly isReplica?: boolean;
   readonly quarantine?: QuarantineState;
   readonly electionTimeoutMs: number;
 }
@@ -140,7 +142,8 @@ export class Admission {
     if (isQuarantined(this.#member.quarantine, context.call.path)) return "corrupt";
     if (rule === undefined) return undefined;
     const { learner, access } = rule;
-    if (this.#member.isLearner && learner !== "serves" && !(learner === "serializable" && isSerializable(request))) {
+    const isRestricted = this.#member.isLearner && this.#member.isReplica !== true;
+    if (isRestricted && learner !== "serves" && !(learner === "serializable" && isSerializable(request))) {
       return "notSupportedForLearner";
     }
     if (requiresLeader(context.call) && this.#member.leader === 0n && !this.#member.isChangingLeader) return "noLeader";

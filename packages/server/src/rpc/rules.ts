@@ -9,7 +9,7 @@ import { retries } from "@etcd-ts/api/internal/services";
 
 export interface Rule {
   /**
-   * Whether a learner serves it. A learner has no vote and may be far behind, so it serves only requests about its own
+   * Whether a learner without `--replica` serves it. It may be far behind, so it serves only requests about its own
    * state. "serializable" means only when the request accepts the member's local data.
    */
   readonly learner: "serves" | "refuses" | "serializable";

@@ -37,7 +37,8 @@ export function memberServices(member: Member, health: HealthService, options: S
   const checks = new QuotaChecks(member, quotas);
   const meter = new LoadMeter(member);
   const listeners = [new SlowCalls(member.clock, member.slow), checks, meter, ...(options.listeners ?? [])];
-  const updateHealth = (): void => health.setRefusing(member.quarantine.isActive || member.isLearner);
+  const updateHealth = (): void =>
+    health.setRefusing(member.quarantine.isActive || (member.isLearner && !member.isReplica));
   member.quarantine.onChange(updateHealth);
   member.onMembershipChanged = updateHealth;
   updateHealth();
