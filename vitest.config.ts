@@ -34,7 +34,7 @@ const mocking = [
   "packages/ctl/src/doctor/survey.test.ts",
   "packages/grpc/src/core/hostile.test.ts",
   "packages/grpc/src/sockets/long-timer.test.ts",
-  "packages/server/src/platform/{fetch-threads,host,log/rotated-files,log/thread-output}.test.ts",
+  "packages/server/src/platform/{lmdb/fetch-threads,memory/host,log/rotated-files,log/thread-output}.test.ts",
   "packages/store/src/txn/large-txn.test.ts",
 ];
 const ourEtcd3 = { etcd3: "@etcd-ts/client/compat/etcd3" };

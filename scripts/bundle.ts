@@ -43,9 +43,9 @@ const bundles: readonly Bundle[] = [
     },
     libraries: { ...backupLibraries, "ordered-binary": "ordered-binary" },
     threads: {
-      "commit-worker": "packages/server/dist/platform/commit.worker.js",
-      "fetch-worker": "packages/server/dist/platform/fetch.worker.js",
-      "log-worker": "packages/server/dist/platform/log.worker.js",
+      "commit-worker": "packages/server/dist/platform/lmdb/commit.worker.js",
+      "fetch-worker": "packages/server/dist/platform/lmdb/fetch.worker.js",
+      "log-worker": "packages/server/dist/platform/log/log.worker.js",
     },
   },
   {

@@ -23,7 +23,7 @@ import { getText } from "../../packages/ctl/src/member-http.js";
 import { forwarding } from "../../packages/proxy/src/console/forward.js";
 import { memberRequests } from "../../packages/proxy/src/console/member-request.js";
 import { ask } from "../../packages/server/src/http/testing/fake-exchange.js";
-import { createNetwork } from "../../packages/server/src/platform/peer-http.js";
+import { createNetwork } from "../../packages/server/src/platform/network/peer-http.js";
 
 const root = new URL("../..", import.meta.url).pathname;
 const isGo = process.env["CONTRACT_SUBJECT"] === "go";

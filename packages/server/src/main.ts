@@ -11,13 +11,13 @@ import type { MemberConfig } from "./config/member-config.js";
 import { startFields } from "./config/start-fields.js";
 import type { Etcd } from "./embed/embed.js";
 import type { Env } from "./env.js";
+import { blockingCalls, offLoopCalls } from "./platform/disk/file-calls.js";
+import { fileThreads } from "./platform/disk/file-threads.js";
 import type { NodeEnv } from "./platform/env.js";
-import { blockingCalls, offLoopCalls } from "./platform/file-calls.js";
-import { fileThreads } from "./platform/file-threads.js";
-import { defaultHost } from "./platform/host.js";
 import { endBySignal, killIfLogBlocksExit } from "./platform/log/exit.js";
 import { printText } from "./platform/log/writers.js";
-import { memoryLimits } from "./platform/memory-limits.js";
+import { defaultHost } from "./platform/memory/host.js";
+import { memoryLimits } from "./platform/memory/memory-limits.js";
 import { serverVersion } from "./version.js";
 
 const fileThreadsDelayMs = 250;
@@ -137,8 +137,8 @@ async function run(config: MemberConfig, env: NodeEnv): Promise<void> {
   env.process.onSignal("SIGINT", () => stop("SIGINT"));
   try {
     const { startMember } = await import("./embed/embed.js");
-    const { limitGarbage, v8Heap } = await import("./platform/garbage-limit.js");
-    const { controlHeapGrowth } = await import("./platform/heap-growth.js");
+    const { limitGarbage, v8Heap } = await import("./platform/memory/garbage-limit.js");
+    const { controlHeapGrowth } = await import("./platform/memory/heap-growth.js");
     const memoryBytes = config.memoryLimitBytes || memoryLimits().totalBytes;
     const heap = v8Heap();
     controlHeapGrowth(heap, memoryBytes);
@@ -151,7 +151,7 @@ async function run(config: MemberConfig, env: NodeEnv): Promise<void> {
     };
     etcd = await startMember(config, { hasLoggedStart: true, env, onOpened, hasFileThreads: true });
     if (process.env["NOTIFY_SOCKET"]) {
-      const { notifyReady } = await import("./platform/service-manager.js");
+      const { notifyReady } = await import("./platform/process/service-manager.js");
       await notifyReady(process.env["NOTIFY_SOCKET"], env.logger);
     }
     // A program that reads the log may give it a terminal, but says nothing of its kind.

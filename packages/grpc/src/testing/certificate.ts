@@ -1,7 +1,7 @@
 /** A self-signed certificate for localhost, made once per test run: keys are not kept in the repository. */
 
 // Only here does this package reach for the server, which knows how to write certificates.
-import { issueCertificate } from "../../../server/src/platform/issue-certificate.js";
+import { issueCertificate } from "../../../server/src/platform/security/issue-certificate.js";
 
 export interface Certificate {
   readonly key: string;

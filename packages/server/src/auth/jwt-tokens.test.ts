@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { SignJWT } from "jose";
 import { afterAll, describe, expect, test } from "vitest";
 import { type JwtMethod, jwtMethods } from "../jwt-key.js";
-import { openJwtKey } from "../platform/jwt.js";
+import { openJwtKey } from "../platform/security/jwt.js";
 import { JwtTokens } from "./jwt-tokens.js";
 
 const directory = mkdtempSync(join(tmpdir(), "etcd-ts-jwt-"));

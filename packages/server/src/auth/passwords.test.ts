@@ -1,7 +1,7 @@
 import { encodeUtf8 } from "@etcd-ts/api";
 import { describe, expect, test } from "vitest";
 import type { Bcrypt } from "../env.js";
-import { nodeBcrypt } from "../platform/bcrypt.js";
+import { nodeBcrypt } from "../platform/security/bcrypt.js";
 import { comparedPart, Passwords } from "./passwords.js";
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));

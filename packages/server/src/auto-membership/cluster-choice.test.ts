@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { nodeDigest } from "../platform/digest.js";
+import { nodeDigest } from "../platform/encoding/digest.js";
 import { chooseCluster, isUnrelated } from "./cluster-choice.js";
 import { clusterNameOf } from "./cluster-name.js";
 

@@ -1,7 +1,7 @@
 import { createHmac, randomBytes } from "node:crypto";
 import { expect, test } from "vitest";
 import { nodeClock } from "../platform/clock.js";
-import { nodeDigest } from "../platform/digest.js";
+import { nodeDigest } from "../platform/encoding/digest.js";
 import { ClusterSize } from "./cluster-size.js";
 import { hex, hmacSha256, readToken, StatusExchange } from "./exchange.js";
 

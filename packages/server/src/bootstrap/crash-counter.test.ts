@@ -5,7 +5,7 @@ import { tableNames } from "../database.js";
 import { FakeClock } from "../peers/testing/fake-clock.js";
 import { FakeLogger } from "../peers/testing/fake-network.js";
 import { createNodeEnv } from "../platform/env.js";
-import { probeLmdb } from "../platform/lmdb-probe.js";
+import { probeLmdb } from "../platform/lmdb/lmdb-probe.js";
 import { BatchWriter } from "../storage/backend/batch.js";
 import { MemoryDisk } from "../storage/memory/memory-disk.js";
 import { CrashCounter } from "./crash-counter.js";

@@ -38,19 +38,19 @@ import type { CallListener } from "../observability/telemetry/call-listeners.js"
 import { reportExpiredKeys } from "../observability/telemetry/expired-keys.js";
 import { readSteps } from "../observability/telemetry/slow-requests.js";
 import { Tracing } from "../observability/telemetry/tracing.js";
-import { nodeBase64Writer } from "../platform/base64.js";
 import { readConsoleFile } from "../platform/console-files.js";
-import { countReceivedBytes } from "../platform/garbage-limit.js";
-import { nodeGzip } from "../platform/gzip.js";
-import { memoryBytes } from "../platform/host.js";
+import { nodeBase64Writer } from "../platform/encoding/base64.js";
+import { nodeGzip } from "../platform/encoding/gzip.js";
 import type { LineWriter } from "../platform/log/line-writer.js";
-import { observePeerLimits } from "../platform/peer-http.js";
-import type { ClientPort, MemberPorts } from "../platform/ports.js";
-import { processFacts } from "../platform/process-facts.js";
-import { registerProcessMetrics } from "../platform/process-metrics.js";
-import type { SpanExporter } from "../platform/span-exporter.js";
-import { tlsGuard } from "../platform/tls.js";
-import { webSocketAcceptor } from "../platform/websocket.js";
+import { countReceivedBytes } from "../platform/memory/garbage-limit.js";
+import { memoryBytes } from "../platform/memory/host.js";
+import { observePeerLimits } from "../platform/network/peer-http.js";
+import type { ClientPort, MemberPorts } from "../platform/network/ports.js";
+import { webSocketAcceptor } from "../platform/network/websocket.js";
+import { processFacts } from "../platform/process/process-facts.js";
+import { registerProcessMetrics } from "../platform/process/process-metrics.js";
+import { tlsGuard } from "../platform/security/tls.js";
+import type { SpanExporter } from "../platform/tracing/span-exporter.js";
 import { quotaMetrics } from "../quotas/quota-metrics.js";
 import { Quotas } from "../quotas/quotas.js";
 import { connectionBacklogBytesMax, connectionsMax } from "../rpc/client-capacity.js";
@@ -205,7 +205,7 @@ export class ClientPorts {
 
   #tracing(member: Member, config: TracingConfig): Tracing {
     const { clock, random, logger, slow, requests } = member;
-    const spans = import("../platform/span-exporter.js")
+    const spans = import("../platform/tracing/span-exporter.js")
       .then(({ SpanExporter }) => new SpanExporter(config, logger))
       .catch((error: unknown) => void logger.log("error", "failed to set up the export of traces", { error }));
     this.#spans = spans;

@@ -4,8 +4,8 @@ import { BootstrapError } from "../config/bootstrap-error.js";
 import { configFromFlags } from "../config/load-config.js";
 import type { LogConfig, MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
-import { nodeBcrypt } from "../platform/bcrypt.js";
-import { openJwtKey } from "../platform/jwt.js";
+import { nodeBcrypt } from "../platform/security/bcrypt.js";
+import { openJwtKey } from "../platform/security/jwt.js";
 
 /** Settings that the first release did not have. Later ones are optional in `MemberConfig` itself. */
 const addedSettings = [

@@ -13,17 +13,17 @@ import type { Env } from "../env.js";
 import { migrateFormat } from "../maintenance/format-migration.js";
 import type { Member } from "../member/member.js";
 import { MemberMetrics } from "../metrics/member-metrics.js";
-import { discoveryService } from "../platform/discovery-client.js";
-import { NodeDisk } from "../platform/disk.js";
+import { NodeDisk } from "../platform/disk/disk.js";
+import { fileThreads } from "../platform/disk/file-threads.js";
 import { createNodeEnv } from "../platform/env.js";
-import { fileThreads } from "../platform/file-threads.js";
-import { probeLmdb } from "../platform/lmdb-probe.js";
+import { probeLmdb } from "../platform/lmdb/lmdb-probe.js";
 import { openAuditWriter } from "../platform/log/writers.js";
-import { createNetwork, type PeerTls } from "../platform/peer-http.js";
-import { bindPorts, type MemberPorts } from "../platform/ports.js";
-import { processFacts } from "../platform/process-facts.js";
-import { withSelfSigned } from "../platform/self-signed.js";
-import { peerTls, serverTls } from "../platform/tls.js";
+import { discoveryService } from "../platform/network/discovery-client.js";
+import { createNetwork, type PeerTls } from "../platform/network/peer-http.js";
+import { bindPorts, type MemberPorts } from "../platform/network/ports.js";
+import { processFacts } from "../platform/process/process-facts.js";
+import { withSelfSigned } from "../platform/security/self-signed.js";
+import { peerTls, serverTls } from "../platform/security/tls.js";
 import { plainStatusOf } from "../refusal.js";
 import { memoryConfig, memoryEnv } from "../storage/memory/memory-env.js";
 import { loadJournal, saveJournal } from "../storage/saved-journal.js";
@@ -58,7 +58,7 @@ export interface StartOptions {
   readonly hasLoggedStart?: boolean;
   /** @internal Called when the member's data are open, before it joins its peers. */
   readonly onOpened?: (opened: { readonly hasPeers: boolean }) => void;
-  /** @internal The caller starts the threads of platform/file-threads.ts. */
+  /** @internal The caller starts the threads of platform/disk/file-threads.ts. */
   readonly hasFileThreads?: boolean;
 }
 

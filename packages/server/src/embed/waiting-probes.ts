@@ -8,7 +8,7 @@ import type { Logger } from "../env.js";
 
 import { guarding } from "../http/guarded-exchange.js";
 import { plainError, respondToGet } from "../http/response.js";
-import type { MemberPorts } from "../platform/ports.js";
+import type { MemberPorts } from "../platform/network/ports.js";
 
 const connectionsMax = 1024;
 

@@ -3,7 +3,7 @@ import { ResponseGate, responseBudget } from "@etcd-ts/grpc";
 import { UploadBudget } from "@etcd-ts/grpc/internal";
 import { expect, test, vi } from "vitest";
 import { FakeClock, settle } from "../peers/testing/fake-clock.js";
-import { nodeBase64Writer as writeBase64 } from "../platform/base64.js";
+import { nodeBase64Writer as writeBase64 } from "../platform/encoding/base64.js";
 import { LogLines } from "../rpc/testing/fake-call.js";
 import { createGateway } from "./gateway.js";
 import { guarding } from "./guarded-exchange.js";

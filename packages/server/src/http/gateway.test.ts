@@ -10,7 +10,7 @@ import {
 import { beforeEach, describe, expect, test } from "vitest";
 import type { LogFields } from "../env.js";
 import { settle } from "../peers/testing/fake-clock.js";
-import { nodeBase64Writer } from "../platform/base64.js";
+import { nodeBase64Writer } from "../platform/encoding/base64.js";
 import { createGateway } from "./gateway.js";
 import { guarding } from "./guarded-exchange.js";
 import { ask, FakeExchange, type FakeRequest } from "./testing/fake-exchange.js";

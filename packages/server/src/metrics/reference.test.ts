@@ -1,6 +1,6 @@
 import { Registry } from "prom-client";
 import { expect, test } from "vitest";
-import { registerProcessMetrics } from "../platform/process-metrics.js";
+import { registerProcessMetrics } from "../platform/process/process-metrics.js";
 import { families } from "./families.js";
 import { metricsPage } from "./testing/reference.js";
 

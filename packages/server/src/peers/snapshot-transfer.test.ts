@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Clock, Env, Network, PostResponse } from "../env.js";
 import { createPeerMetrics, MemberMetrics } from "../metrics/member-metrics.js";
 import { createNodeEnv } from "../platform/env.js";
-import { createNetwork } from "../platform/peer-http.js";
+import { createNetwork } from "../platform/network/peer-http.js";
 import { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import { open, Store } from "../storage/blocks/testing/block-fixture.js";
 import { blockLimits } from "../storage/blocks/tree-builder.js";

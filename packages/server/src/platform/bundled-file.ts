@@ -12,9 +12,6 @@ export function bundledFile(name: string): string | undefined {
  * an application has bundled this module without it.
  */
 export function workerFile(name: "commit" | "fetch" | "log"): string | undefined {
-  return (
-    bundledFile(`${name}-worker.cjs`) ??
-    bundledFile(`${name}.worker.js`) ??
-    bundledFile(`../../dist/platform/${name}.worker.js`)
-  );
+  const compiled = `${name === "log" ? "log" : "lmdb"}/${name}.worker.js`;
+  return bundledFile(`${name}-worker.cjs`) ?? bundledFile(compiled) ?? bundledFile(`../../dist/platform/${compiled}`);
 }

@@ -1,17 +1,17 @@
 import type { LogConfig, LogLevelName } from "../config/member-config.js";
 import type { Env } from "../env.js";
-import { nodeBcrypt } from "./bcrypt.js";
-import { openAsAccepted, openCheckedLmdb, openRawFile, verifyLmdb } from "./checked-lmdb.js";
 import { nodeClock } from "./clock.js";
-import { nodeCompression } from "./compression.js";
-import { nodeDigest } from "./digest.js";
-import { NodeDisk } from "./disk.js";
-import { nodeDns } from "./dns.js";
-import { openJwtKey } from "./jwt.js";
+import { NodeDisk } from "./disk/disk.js";
+import { nodeCompression } from "./encoding/compression.js";
+import { nodeDigest } from "./encoding/digest.js";
+import { nodeCodec } from "./encoding/lz4.js";
+import { openAsAccepted, openCheckedLmdb, openRawFile, verifyLmdb } from "./lmdb/checked-lmdb.js";
 import { createNodeLogger } from "./log/logger.js";
-import { nodeCodec } from "./lz4.js";
-import { nodeProcess } from "./process.js";
+import { nodeDns } from "./network/dns.js";
+import { nodeProcess } from "./process/process.js";
 import { nodeRandom } from "./random.js";
+import { nodeBcrypt } from "./security/bcrypt.js";
+import { openJwtKey } from "./security/jwt.js";
 
 export interface NodeEnvOptions {
   /** What ends the member is logged at every level. */

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { bytesFromLatin1 as bytes, latin1FromBytes } from "@etcd-ts/api";
 import { afterAll, describe, expect, test } from "vitest";
 import { tableNames } from "../database.js";
-import { verifyLmdb } from "../platform/checked-lmdb.js";
+import { verifyLmdb } from "../platform/lmdb/checked-lmdb.js";
 import { Block } from "../storage/blocks/block.js";
 import { blockKey, decodeRoot, rootKey } from "../storage/blocks/root.js";
 import { commit } from "../storage/blocks/testing/block-fixture.js";

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect } from "node:net";
 import { connect as connectTls, createServer, type TlsOptions } from "node:tls";
 import { expect, test } from "vitest";
-import { issueCertificate } from "../platform/issue-certificate.js";
+import { issueCertificate } from "../platform/security/issue-certificate.js";
 import { handshakeFault } from "./handshake-faults.js";
 
 /** What a server says of a client that does this. */

@@ -15,7 +15,7 @@ import { packagesDirectory } from "../regression/copy.js";
 
 /** What differs between processes. */
 export interface Host {
-  /** Exports that are replaced, by module: `node:fs`, or `server/platform/ports` for a file of ours. */
+  /** Exports that are replaced, by module: `node:fs`, or `server/platform/network/ports` for a file of ours. */
   readonly modules: Readonly<Record<string, object>>;
   readonly globals: Readonly<Record<(typeof globalNames)[number], unknown>>;
 }
@@ -50,7 +50,7 @@ const perProcess = /^(backup|ctl)\/|^server\/embed\/(embed|client-ports|waiting-
 const lazyImport = /^import (?!type)[^;]*"@etcd-ts\/backup"|import\("(@etcd-ts\/backup(\/internal)?|prom-client)"\)/m;
 const harmless = /^node:(buffer|crypto|events|path|stream|stream\/promises|url|util)$/;
 const neverLoaded =
-  /^(node:|age-encryption$|backup\/s3-store$|ctl\/(diagnostic-transport|fatal-signals|member-http)$|server\/platform\/span-exporter$)/;
+  /^(node:|age-encryption$|backup\/s3-store$|ctl\/(diagnostic-transport|fatal-signals|member-http)$|server\/platform\/tracing\/span-exporter$)/;
 
 /** Tests run the sources, and the program runs the build. */
 const [tree, extension] = import.meta.url.endsWith(".ts") ? ["src", ".ts"] : ["dist", ".js"];

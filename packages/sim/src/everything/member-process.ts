@@ -110,13 +110,15 @@ export class MemberProcess {
           () => !this.#isOutsider,
         ),
         "server/embed/enter-cluster": { enterCluster: enter },
-        "server/platform/host": { memoryBytes: () => 2 ** 33 },
-        "server/platform/lmdb-probe": { probeLmdb: async () => {} },
-        "server/platform/ports": { bindPorts: async () => ({ clients: [port], metrics: [], close: async () => {} }) },
-        "server/platform/process-facts": {
+        "server/platform/memory/host": { memoryBytes: () => 2 ** 33 },
+        "server/platform/lmdb/lmdb-probe": { probeLmdb: async () => {} },
+        "server/platform/network/ports": {
+          bindPorts: async () => ({ clients: [port], metrics: [], close: async () => {} }),
+        },
+        "server/platform/process/process-facts": {
           processFacts: { commandLine: [], fileDescriptorLimit: 65_536, memory: () => ({}) },
         },
-        "server/platform/process-metrics": { registerProcessMetrics: async () => {} },
+        "server/platform/process/process-metrics": { registerProcessMetrics: async () => {} },
       },
     });
     const network: Network = {

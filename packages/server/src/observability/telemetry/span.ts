@@ -1,4 +1,4 @@
-/** A finished span, as `platform/span-exporter.ts` takes it. Source: opentelemetry-proto, trace/v1/trace.proto. */
+/** A finished span, as `platform/tracing/span-exporter.ts` takes it. Source: opentelemetry-proto, trace/v1/trace.proto. */
 
 export type AttributeValue = string | number | bigint | boolean;
 export type Attributes = Readonly<Record<string, AttributeValue>>;

@@ -2,7 +2,7 @@
 
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from "node:worker_threads";
 import { workerFile } from "../bundled-file.js";
-import { hasRoomForThread } from "../lmdb-map-size.js";
+import { hasRoomForThread } from "../lmdb/lmdb-map-size.js";
 import { startWorker } from "../start-worker.js";
 import { type LogThread, logThreads, waitUntil } from "./exit.js";
 import type { Batch, Output } from "./output.js";

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { tableNames } from "../../database.js";
 import type { Clock, Timer } from "../../env.js";
-import { nodeDigest } from "../../platform/digest.js";
+import { nodeDigest } from "../../platform/encoding/digest.js";
 import { BufferedBackend } from "./buffered-backend.js";
 import { FakeDatabase } from "./testing/fake-database.js";
 

@@ -3,7 +3,7 @@ import { bytesFromLatin1, crc32c, emptyBytes, latin1FromBytes } from "@etcd-ts/a
 import { expect, test } from "vitest";
 import { type PinnedDatabase, tableNames } from "../../database.js";
 import { nodeClock } from "../../platform/clock.js";
-import { nodeDigest } from "../../platform/digest.js";
+import { nodeDigest } from "../../platform/encoding/digest.js";
 import { BufferedBackend } from "../backend/buffered-backend.js";
 import { LiveDatabase } from "../backend/live-database.js";
 import { TableDigest } from "../checksums/table-digest.js";

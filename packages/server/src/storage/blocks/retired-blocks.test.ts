@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { nodeClock } from "../../platform/clock.js";
-import { nodeDigest } from "../../platform/digest.js";
+import { nodeDigest } from "../../platform/encoding/digest.js";
 import { BufferedBackend } from "../backend/buffered-backend.js";
 import { CommitRefusedError } from "../backend/commit-refused-error.js";
 import {

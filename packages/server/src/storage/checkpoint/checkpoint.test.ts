@@ -3,7 +3,7 @@ import { Budget, runToEnd } from "@etcd-ts/store";
 import { StoreFixture } from "@etcd-ts/store/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Clock } from "../../env.js";
-import { nodeDigest } from "../../platform/digest.js";
+import { nodeDigest } from "../../platform/encoding/digest.js";
 import { replaceFile } from "../backend/directory.js";
 import { MemoryDisk } from "../memory/memory-disk.js";
 import { FrameFile } from "./checkpoint-files.js";

@@ -5,7 +5,7 @@ import { backendContract } from "@etcd-ts/store/testing";
 import { expect, test } from "vitest";
 import { type Batch, tableNames } from "../../database.js";
 import type { Clock } from "../../env.js";
-import { nodeDigest } from "../../platform/digest.js";
+import { nodeDigest } from "../../platform/encoding/digest.js";
 import { BatchWriter } from "../backend/batch.js";
 import { BufferedBackend } from "../backend/buffered-backend.js";
 import { MemoryDatabase } from "./memory-database.js";

@@ -1,7 +1,7 @@
 import { crc32c } from "@etcd-ts/api";
 import { Lessor, MemoryBackend, Mvcc } from "@etcd-ts/store";
 import { expect, test } from "vitest";
-import { nodeDigest } from "../../platform/digest.js";
+import { nodeDigest } from "../../platform/encoding/digest.js";
 import { BufferedBackend } from "../backend/buffered-backend.js";
 import { drawFrom, leftOver, open, Store } from "../blocks/testing/block-fixture.js";
 import { hashCompaction } from "./compaction-hash.js";

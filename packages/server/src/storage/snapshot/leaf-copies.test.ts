@@ -6,7 +6,7 @@ import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { tableNames } from "../../database.js";
 import { nodeClock as clock } from "../../platform/clock.js";
-import { nodeDigest as digest } from "../../platform/digest.js";
+import { nodeDigest as digest } from "../../platform/encoding/digest.js";
 import { Slices } from "../../scheduler/slices.js";
 import { LiveDatabase } from "../backend/live-database.js";
 import { Block, blockKind, encodeBlock } from "../blocks/block.js";

@@ -5,7 +5,7 @@ import { latin1FromBytes } from "@etcd-ts/api";
 import { expect, test } from "vitest";
 import { tableNames } from "../../database.js";
 import { nodeClock as clock } from "../../platform/clock.js";
-import { nodeDigest as digest } from "../../platform/digest.js";
+import { nodeDigest as digest } from "../../platform/encoding/digest.js";
 import { Slices } from "../../scheduler/slices.js";
 import { LiveDatabase } from "../backend/live-database.js";
 import { commit, crashed, drawFrom, keyOf, open, Store } from "../blocks/testing/block-fixture.js";

@@ -9,7 +9,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest"
 import type { Env } from "../../env.js";
 import { MemberMetrics } from "../../metrics/member-metrics.js";
 import { createNodeEnv } from "../../platform/env.js";
-import { createNetwork } from "../../platform/peer-http.js";
+import { createNetwork } from "../../platform/network/peer-http.js";
 import { BufferedBackend } from "../backend/buffered-backend.js";
 import { currentDatabase, removeStrays, switchDatabase } from "../backend/directory.js";
 import { LiveDatabase } from "../backend/live-database.js";

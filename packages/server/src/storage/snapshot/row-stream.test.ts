@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { expect, test } from "vitest";
 import { nodeClock } from "../../platform/clock.js";
-import { nodeCompression } from "../../platform/compression.js";
-import { nodeDigest } from "../../platform/digest.js";
+import { nodeCompression } from "../../platform/encoding/compression.js";
+import { nodeDigest } from "../../platform/encoding/digest.js";
 import { Slices } from "../../scheduler/slices.js";
 import { BodyReader, readRowStream, writeRowStream } from "./row-stream.js";
 

@@ -2,7 +2,7 @@
 
 import type { Entry, HardState } from "@etcd-ts/raft";
 import { describe, expect, test } from "vitest";
-import { nodeDigest } from "../../platform/digest.js";
+import { nodeDigest } from "../../platform/encoding/digest.js";
 import { Framer } from "./framer.js";
 import type { SnapshotMark } from "./messages.js";
 import { alignFrame, frameAlignment, parseRecord, type RecordType } from "./record.js";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { nodeDigest } from "../../platform/digest.js";
+import { nodeDigest } from "../../platform/encoding/digest.js";
 import { Framer } from "./framer.js";
 import { readFrame } from "./record.js";
 import { isZero, judgeTail, type TailVerdict } from "./tail.js";

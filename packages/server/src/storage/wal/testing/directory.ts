@@ -3,8 +3,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { nodeDigest } from "../../../platform/digest.js";
-import { NodeDisk } from "../../../platform/disk.js";
+import { NodeDisk } from "../../../platform/disk/disk.js";
+import { nodeDigest } from "../../../platform/encoding/digest.js";
 import type { WalEnv } from "../wal.js";
 
 export async function withDirectory(use: (directory: string) => Promise<void>): Promise<void> {

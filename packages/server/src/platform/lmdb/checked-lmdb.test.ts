@@ -1,0 +1,82 @@
+import { randomBytes } from "node:crypto";
+import { mkdtempSync, rmSync, statSync, truncateSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { type Database, tableNames } from "../../database.js";
+import { BatchWriter } from "../../storage/backend/batch.js";
+import { portableLz4 } from "../../storage/blocks/lz4.js";
+import { nodeCodec } from "../encoding/lz4.js";
+import { openCheckedLmdb, verifyLmdb } from "./checked-lmdb.js";
+import { openLmdbDatabase } from "./lmdb-database.js";
+
+async function write(opening: Promise<Database>, ...sizes: number[]): Promise<void> {
+  const database = await opening;
+  for (const size of sizes) {
+    const writer = new BatchWriter();
+    writer.add(tableNames.indexOf("lease"), Uint8Array.of(1), new Uint8Array(size));
+    await database.commit(writer.upTo(writer.place));
+  }
+  await database.close();
+}
+
+test("in format 1 the stored checksums are current until a program writes without them", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "checked-lmdb-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const verify = () => verifyLmdb(directory, { accepts: false });
+  await write(openLmdbDatabase(directory), 1);
+  expect(await verify()).toMatchObject({ stored: "none", findings: [] });
+  // Small commits are made on the event loop; a large one starts the worker, which makes all later ones.
+  for (const sizes of [[2], [], [3, 1 << 20], [1 << 20, 4], []]) {
+    await write(openCheckedLmdb(directory), ...sizes);
+    expect(await verify()).toMatchObject({ stored: "current", rows: 1, findings: [] });
+  }
+  await write(openLmdbDatabase(directory), 5);
+  expect(await verify()).toMatchObject({ stored: "outdated", findings: [] });
+});
+
+test("the native and the portable LZ4 read each other's output", () => {
+  const text = Buffer.from(JSON.stringify(process.versions).repeat(40));
+  for (const source of [text, Buffer.alloc(70_000), randomBytes(3000), Buffer.concat([randomBytes(270), text])]) {
+    for (const length of [0, 1, 12, 13, 15, 19, 274, source.length]) {
+      for (const [from, to] of [
+        [nodeCodec.lz4, portableLz4],
+        [portableLz4, nodeCodec.lz4],
+      ] as const) {
+        const target = Buffer.alloc(length, 1);
+        expect(to.decompress(from.compress(source.subarray(0, length)), target)).toBe(true);
+        expect(target.equals(source.subarray(0, length))).toBe(true);
+      }
+    }
+  }
+});
+
+test("the worker packs rows tightly, and a file that is truncated while open gives an error", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "checked-lmdb-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, "data.mdb");
+  const lease = tableNames.indexOf("lease");
+  const values = Array.from({ length: 3000 }, () => new Uint8Array(randomBytes(2100)));
+  const database = await openCheckedLmdb(directory);
+  for (let first = 0; first < values.length; first += 500) {
+    const writer = new BatchWriter();
+    for (let i = first; i < first + 500; i++) writer.add(lease, Uint8Array.of(i >> 8, i), values[i]);
+    await database.commit(writer.upTo(writer.place));
+  }
+  expect(database.get(lease, Uint8Array.of(1, 0))).toEqual(values[256]);
+  expect(statSync(path).size).toBeLessThan(1.15 * 3000 * 2100);
+  expect((await database.integrity!.scrub!(undefined, 1 << 30)).bytes).toBeGreaterThan(3000 * 2100);
+
+  truncateSync(path, 0);
+  await expect(database.commit([])).rejects.toThrow(/data.mdb is damaged.*truncated from \d+ to 0 bytes/);
+  expect(() => database.get(lease, Uint8Array.of(9, 0))).toThrow("truncated");
+  await database.close();
+});
+
+test("in format 1 the checksums are right after a commit that takes several event-loop iterations", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "checked-lmdb-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  await write(openLmdbDatabase(directory), 1);
+  await write(openCheckedLmdb(directory), 16 << 20);
+  expect(await verifyLmdb(directory, { accepts: false })).toMatchObject({ stored: "current", rows: 1, findings: [] });
+});

@@ -1,0 +1,160 @@
+/**
+ * Knows whether a mapped file is wholly in the page cache, and reads it in if it fits. One sequential pass costs far less
+ * than the random reads that it saves. Node cannot ask the kernel which pages it holds, so the file counts as cached from
+ * the end of a pass until the event loop has major page faults, and again once fetches have long found all they need.
+ */
+
+import fs from "node:fs";
+import { open } from "node:fs/promises";
+import { freemem } from "node:os";
+import { setTimeout } from "@etcd-ts/grpc/internal";
+import { memoryBytes } from "../memory/host.js";
+
+/** Read-ahead brings a file of this size in with a few reads. */
+const smallFileBytes = 8 << 20;
+/** Each read waits for an iteration of the event loop, so it is large. It fills one small buffer over and over. */
+const readBytes = 8 << 20;
+const bufferBytes = 256 << 10;
+/** While others use the disk and for so long after that, each read is followed by a pause of `factor` times its duration. */
+const yielding = { ms: 1000, factor: 7 };
+/** Of the memory that is available. The rest is for the WAL and for growth. */
+const memoryShare = 0.75;
+/** While rows are read, the page faults are counted at this interval, and so many between two counts end the cached state. */
+const countIntervalMs = 5;
+const faultsMax = 2;
+/** Faults over a longer time say nothing about the reads of this file. */
+const countAgeMsMax = 100;
+/** After a pass, the next one waits this many times as long as its reads took, and at least `pauseMsMin`. */
+const pauseFactor = 20;
+const pauseMsMin = 5000;
+/** After so many blocks were fetched without a read from the disk, the next is expected in memory, and then the whole file. */
+const hitsMin = { block: 256, file: 2048 };
+
+export class PageCache {
+  readonly #path: string;
+  readonly #fileBytes: () => number;
+  readonly #limitBytes: number | undefined;
+  #isCold: boolean;
+  #pass: Promise<void> | undefined;
+  /** What the reads of the last pass took. */
+  #readMs = 0;
+  #nextPassMs = 0;
+  #processFaults = 0;
+  #faults = 0;
+  #countedAtMs = Number.NEGATIVE_INFINITY;
+  #hasFit = false;
+  #users = 0;
+  #usedAtMs = Number.NEGATIVE_INFINITY;
+  #diskReads = process.resourceUsage().fsRead;
+  /** How many blocks were fetched since the process last read from a disk. */
+  #hits = hitsMin.block;
+  #isClosed = false;
+
+  /** `fileBytes` must be cheap. `limitBytes`: see `DatabaseOptions.memoryLimitBytes`. */
+  constructor(path: string, fileBytes: () => number, limitBytes?: number) {
+    this.#limitBytes = limitBytes;
+    this.#path = path;
+    this.#fileBytes = fileBytes;
+    this.#isCold = fileBytes() > smallFileBytes;
+  }
+
+  get isCold(): boolean {
+    return this.#isCold;
+  }
+
+  /** Whether fetches have lately had to wait for the disk. */
+  get isMissing(): boolean {
+    return this.#hits < hitsMin.block;
+  }
+
+  /** To be called before each fetch. */
+  countFetch(blocks: number): void {
+    const { fsRead } = process.resourceUsage();
+    this.#hits = fsRead === this.#diskReads ? this.#hits + blocks : 0;
+    this.#diskReads = fsRead;
+    if (this.#isCold && this.#hasFit && this.#pass === undefined && this.#hits >= hitsMin.file) this.#setWarm();
+  }
+
+  /** A pass gives way to this fetch or commit. */
+  yieldTo<Result>(work: Promise<Result>): Promise<Result> {
+    this.#users++;
+    return work.finally(() => {
+      this.#users--;
+      this.#usedAtMs = performance.now();
+    });
+  }
+
+  /** To be called before each read through the map, and once to begin. */
+  check(): void {
+    if (this.#pass !== undefined || this.#fileBytes() <= smallFileBytes) return;
+    const nowMs = performance.now();
+    if (!this.#isCold) this.#countFaults(nowMs);
+    else if (nowMs >= this.#nextPassMs && !this.#isClosed) this.#pass = this.#warm();
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#pass;
+  }
+
+  #countFaults(nowMs: number): void {
+    const ageMs = nowMs - this.#countedAtMs;
+    if (ageMs < countIntervalMs) return;
+    // The count of the process is cheaper to get, but includes commits, scrubbing and fetches.
+    const processFaults = process.resourceUsage().majorPageFault;
+    const faults = processFaults === this.#processFaults ? this.#faults : (threadFaults() ?? processFaults);
+    this.#processFaults = processFaults;
+    this.#isCold = ageMs <= countAgeMsMax && faults - this.#faults >= faultsMax;
+    this.#faults = faults;
+    this.#countedAtMs = nowMs;
+  }
+
+  async #warm(): Promise<void> {
+    this.#readMs = 0;
+    // If the file cannot be read, the read of a row reports that.
+    this.#hasFit = await this.#readAll().catch(() => false);
+    if (this.#hasFit) this.#setWarm();
+    this.#nextPassMs = performance.now() + Math.max(pauseMsMin, pauseFactor * this.#readMs);
+    this.#pass = undefined;
+  }
+
+  #setWarm(): void {
+    this.#isCold = false;
+    this.#hits = hitsMin.block;
+    this.#countedAtMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** False if the file does not fit. What is appended meanwhile has just been written. */
+  async #readAll(): Promise<boolean> {
+    const fileBytes = this.#fileBytes();
+    const { heapTotal, external } = process.memoryUsage();
+    const leftBytes = (this.#limitBytes ?? memoryBytes()) - heapTotal - external;
+    // `freemem` counts the page cache as free.
+    if (fileBytes > memoryShare * Math.min(freemem(), leftBytes)) return false;
+    const file = await open(this.#path, "r");
+    try {
+      const buffers = new Array<Uint8Array>(readBytes / bufferBytes).fill(new Uint8Array(bufferBytes));
+      for (let at = 0; at < fileBytes && !this.#isClosed; at += readBytes) {
+        const beganMs = performance.now();
+        await file.readv(buffers, at);
+        const tookMs = performance.now() - beganMs;
+        this.#readMs += tookMs;
+        if (this.#users === 0 && beganMs - this.#usedAtMs >= yielding.ms) continue;
+        await new Promise((resolve) => setTimeout(resolve, Math.min(yielding.ms, yielding.factor * tookMs)));
+      }
+      return true;
+    } finally {
+      await file.close();
+    }
+  }
+}
+
+/** The major page faults of the calling thread; undefined without Linux's `/proc`. Source: proc_pid_stat(5), field 12. */
+function threadFaults(): number | undefined {
+  try {
+    const stat = fs.readFileSync("/proc/thread-self/stat", "latin1");
+    return Number(stat.slice(stat.lastIndexOf(")")).split(" ")[10]);
+  } catch {
+    return undefined;
+  }
+}
