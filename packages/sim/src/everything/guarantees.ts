@@ -1,5 +1,5 @@
 /**
- * The boundary of what etcd-ts promises, as the run with everything on uses it. docs/guarantees.md has the same table.
+ * The boundary of what etcd-ts promises, as the run with everything on uses it. docs/guarantees.md has the same rows.
  *
  * The run causes a fault only while its `when` holds, and then requires its outcome:
  *
@@ -101,21 +101,23 @@ export const guarantees: readonly Guarantee[] = [
   {
     fault: "A disk is slow or full, or a sync fails",
     outcome: "survived",
-    condition: "A member that cannot write its log or its database stops, and starts again when it can.",
+    condition: "A member that cannot write its WAL or its database exits. It can be started again once the disk works.",
     incidents: ["slow-file", "full-disk", "defragment"],
     when: always,
   },
   {
-    fault: "The wall clock steps",
+    fault: "The wall clock jumps",
     outcome: "survived",
-    condition: "Monotonic clocks must run within 5% of the true rate, or leases end that much early.",
+    condition:
+      "Leases are timed by the monotonic clock, which must run within 5% of the true rate. On a clock that runs fast, leases end early by as much.",
     incidents: ["clock-step", "days-pass"],
     when: always,
   },
   {
     fault: "Clients pause or are cut off, or somebody revokes their leases",
     outcome: "survived",
-    condition: "A holder may learn late that it has lost a lock. Only writes under its fence are safe.",
+    condition:
+      "A client may learn late that it has lost a lock. Only the writes that it guards with the lock's fence are safe.",
     incidents: ["disturb-clients"],
     when: always,
   },
@@ -123,58 +125,70 @@ export const guarantees: readonly Guarantee[] = [
     fault: "Databases are damaged or lost on several members",
     outcome: "survived",
     condition:
-      "One voter must keep an intact database until the others are repaired, and be [able to catch up](operations/corruption.md#limits).",
+      "One voter must keep an intact database until the others have been repaired from it. It must not be [too far behind them](operations/corruption.md#when-the-only-healthy-member-is-behind).",
     incidents: ["damage"],
     when: ({ isComplete, voters, damaged }) => isComplete && voters - damaged >= 2,
   },
   {
-    fault: "A volume is wiped or a log is lost, or the size changes",
+    fault: "A volume is wiped, a WAL is lost, or you change the number of members",
     outcome: "survived",
-    condition: "With `--join`, while a majority of the voters keeps its logs and a founder keeps its data.",
+    condition:
+      "The members must run with `--join`. A majority of the voters must keep their WALs, and at least one founder must keep its data.",
     incidents: ["wipe", "resize"],
     when: ({ joins, damaged }) => joins && damaged === 0,
   },
   {
-    fault: "`--force-new-cluster` stays set",
+    fault: "`--force-new-cluster` is left in a member's settings, and the member restarts",
     outcome: "survived",
-    condition: "With `--join`, if the member reaches enough voters for a quorum as it starts. Otherwise the flag acts.",
+    condition:
+      "The members must run with `--join`. The member ignores the flag if it reaches enough voters for a quorum as it starts. Otherwise the restart can be a forced start.",
     incidents: ["leftover-force"],
     when: hasSpareVoter,
   },
   {
     fault:
-      "A neighbour shares the join token, the CA, an address or the backup store, or was forced on a copy of a volume",
+      "Another cluster uses the same `--join` secret, CA or backup store, has a member's address, or began as a copy with a forced start",
     outcome: "survived",
     condition:
-      "With `--join`, if it has [another name](operations/automatic-membership.md#several-clusters). The cluster loses no member, write or quorum. A follower cannot renew leases while the leader's name leads it to the neighbour.",
+      "The members must run with `--join`, and the two clusters must have [different names](operations/automatic-membership.md#several-clusters) (`--initial-cluster-token`). Your cluster then loses no member, no write and not its quorum. Lease renewals can fail while [DNS gives the other cluster's address for your leader](operations/network.md#when-the-leaders-url-leads-to-another-server).",
     incidents: ["neighbour"],
     when: (now) => now.joins && isIntact(now),
   },
   {
     fault: "The backup store is down or slow, or a manual backup runs beside the continuous one",
     outcome: "survived",
-    condition: "The lag shows what the store lacks.",
+    condition: "The backup lag shows how many seconds of changes the backup store lacks.",
     incidents: ["store-outage", "manual-backup"],
     when: ({ backsUp }) => backsUp,
   },
   {
+    fault: "All volumes are lost, and the members have `--restore-from`",
+    outcome: "survived",
+    condition: "The members restore the latest backup. The writes within the backup lag are lost.",
+    incidents: ["restore"],
+    when: mayRestore,
+  },
+  {
     fault: "A tenant exceeds its quota",
     outcome: "refused",
-    condition: "Writers on several members can overshoot by what they have in flight.",
+    condition:
+      "Each member checks the quota by itself. Writes that arrive at several members at once can together exceed it.",
     incidents: ["exceed-quota"],
     when: isIntact,
   },
   {
-    fault: "A member with another URL starts on a clone of a volume",
+    fault: "A copy of a member starts with another peer URL",
     outcome: "refused",
-    condition: "It sends no Raft message. The volume of a sole voter is the exception, because that member may move.",
+    condition:
+      "With `--join`, the copy waits and sends no Raft message. A copy of a sole voter does start, because it looks like that member after a move to a new address.",
     incidents: ["clone"],
     when: (now) => now.joins && isIntact(now) && now.voters >= 2,
   },
   {
     fault: "The database of every member is damaged",
     outcome: "refused",
-    condition: "Damaged rows are never served. Salvage the data, or restore a backup.",
+    condition:
+      "Damaged rows are never served. [Salvage](operations/corruption.md#salvage) what is intact, or restore a backup.",
     incidents: ["damage-all"],
     when: (now) => isIntact(now) && mayRestore(now),
   },
@@ -182,22 +196,15 @@ export const guarantees: readonly Guarantee[] = [
     fault: "A majority of the volumes is lost",
     outcome: "refused",
     condition:
-      "Nothing is written until an operator forces a new cluster, which loses what the survivor has not stored as committed. That can include writes from the last second before its crash.",
+      "No write succeeds until an operator does a [forced start](operations/doctor.md#without-a-quorum) of a surviving member. That keeps only the writes which this member has recorded as committed. If it has crashed too, the writes of its last second may be lost although it had received them.",
     incidents: ["lose-quorum"],
     when: (now) => hasSpareVoter(now) && now.losses < lossesMax,
-  },
-  {
-    fault: "All volumes are lost, and the members have `--restore-from`",
-    outcome: "survived",
-    condition: "Except for the writes within the backup lag.",
-    incidents: ["restore"],
-    when: mayRestore,
   },
   {
     fault: "All volumes are lost, and the members start empty",
     outcome: "detected later",
     condition:
-      "They found an empty cluster, which no member can know. Its backups never continue or replace the old ones.",
+      "The members cannot know that they had data, so they create an empty cluster and serve it. Its backups are kept apart from the old ones and never replace them, so you can still restore.",
     incidents: ["start-empty"],
     when: ({ joins, losses }) => !joins && losses < lossesMax,
   },
@@ -205,15 +212,15 @@ export const guarantees: readonly Guarantee[] = [
     fault: "Every founder is wiped while other members have data",
     outcome: "detected later",
     condition:
-      "Refused if a member reaches the founders. Otherwise they found a second cluster, which `doctor` reports as critical.",
+      "If a member with data reaches the founders, they do not create a cluster. Otherwise they create a second, empty one, and `doctor` reports that as critical.",
     incidents: ["wipe-founder"],
     when: hasSpareVoter,
   },
   {
-    fault: "A member starts on an old copy of its volume",
+    fault: "A member starts as an old copy of itself, as after the rollback of its volume",
     outcome: "detected later",
     condition:
-      "With `--join`, as soon as it reaches a member. Until then the copy of a sole voter serves. A copy under a current id may look like a member that lags, and then writes that only it and the leader had can be lost.",
+      "With `--join`, this is found when it reaches another member. Until then, a copy from a time when it was the sole voter serves its old data. If the cluster still lists the copy's member id, the copy may pass for a member that lags. Writes that only this member and the leader had can then be lost.",
     incidents: ["old-copy"],
     when: hasSpareVoter,
   },
@@ -221,14 +228,14 @@ export const guarantees: readonly Guarantee[] = [
     fault: "Data were damaged under a release without checksums",
     outcome: "detected later",
     condition:
-      "When the members compare hashes. Until then the wrong value may be served and backed up. A sole voter cannot detect it.",
+      "The members find it when they next compare the hashes of their keys. Until then the wrong value may be served and backed up. A sole voter has nobody to compare with, and never finds it.",
     incidents: ["upgrade"],
     when: isIntact,
   },
   {
     fault: "A file disappears from the backup store",
     outcome: "detected later",
-    condition: "Within a minute. The lag then grows until a new full backup is stored.",
+    condition: "The leader notices within a minute. The backup lag then grows until it has stored a new full backup.",
     incidents: ["lose-backup"],
     when: ({ hasBackup }) => hasBackup,
   },
