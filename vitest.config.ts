@@ -1,6 +1,6 @@
 import { defineConfig } from "vitest/config";
-import { builtCode, builtFiles } from "./harness/built-code.js";
-import { replacedSource } from "./harness/replaced-source.js";
+import { builtCode, builtFiles } from "./harness/vitest/built-code.js";
+import { replacedSource } from "./harness/vitest/replaced-source.js";
 
 /** Tests that need what npm does not bring: Go programs, a C compiler, a browser. `.ci/full` runs them. */
 const foreign = [
@@ -63,7 +63,7 @@ function fromBuild(test: object, alias: Record<string, string> = {}) {
   return {
     plugins: [builtCode],
     resolve: { alias },
-    test: { ...patience, globalSetup: "harness/built-code.ts", server, ...test },
+    test: { ...patience, globalSetup: "harness/vitest/built-code.ts", server, ...test },
   };
 }
 

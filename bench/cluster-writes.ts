@@ -2,7 +2,7 @@
 
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { Trio, type TrioOptions } from "../harness/trio.js";
+import { Trio, type TrioOptions } from "../harness/measurement/trio.js";
 import { buildGoProgram, goProgram } from "./go-program.js";
 import { type Commands, columnsOf, inTurns, mapServers, printFigure } from "./servers.js";
 import { type Line, median } from "./table.js";

@@ -8,7 +8,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { ourServer } from "../harness/comparison.js";
+import { ourServer } from "../harness/checks/comparison.js";
 import { Member, splitCommand } from "../harness/member.js";
 import { foreignPrograms, repository } from "../harness/repository.js";
 import { median } from "./table.js";

@@ -3,7 +3,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { EtcdClient } from "@etcd-ts/client";
 import { Load } from "../harness/cluster/load.js";
-import { Trio, type TrioOptions } from "../harness/trio.js";
+import { Trio, type TrioOptions } from "../harness/measurement/trio.js";
 import { type Commands, columnsOf, inTurns, mapServers } from "./servers.js";
 import { type Line, median } from "./table.js";
 

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { kv, maintenance } from "@etcd-ts/api";
-import { Trio } from "../harness/trio.js";
+import { Trio } from "../harness/measurement/trio.js";
 import { type CarefulResult, carefully, type Latency } from "./fairness/careful.js";
 import type { GreedyOrder, GreedyResult } from "./fairness/greedy.js";
 import { greedyLoads } from "./fairness/greedy-loads.js";

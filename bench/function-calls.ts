@@ -9,19 +9,19 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import type { FunctionCalls } from "../harness/call-counter.js";
 import { runClosedLoop } from "../harness/generator/closed-loop.js";
 import { benchmarkKeys } from "../harness/generator/key-space.js";
 import { PutWork, Steps } from "../harness/generator/kv-work.js";
+import type { FunctionCalls } from "../harness/measurement/call-counter.js";
+import { Side } from "../harness/measurement/side.js";
+import { Trio } from "../harness/measurement/trio.js";
 import type { Member } from "../harness/member.js";
-import { Side } from "../harness/side.js";
-import { Trio } from "../harness/trio.js";
 
 const puts = 1000;
 const modulesShown = 25;
 const directory = mkdtempSync(join(tmpdir(), "function-calls-"));
 const counts = join(directory, "counts");
-const counter = new URL("../harness/call-counter.js", import.meta.url).href;
+const counter = new URL("../harness/measurement/call-counter.js", import.meta.url).href;
 
 /** The second signal of two ends the counting: the file is there soon after. */
 async function read(member: Member): Promise<readonly FunctionCalls[]> {

@@ -7,13 +7,13 @@ import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { loadavg } from "node:os";
 import { basename } from "node:path";
-import { startBusy, stopBusy } from "../harness/busy.js";
 import { runClosedLoop } from "../harness/generator/closed-loop.js";
 import { benchmarkKeys } from "../harness/generator/key-space.js";
 import { PutWork, Steps } from "../harness/generator/kv-work.js";
+import { startBusy, stopBusy } from "../harness/measurement/busy.js";
+import { Side } from "../harness/measurement/side.js";
+import { Trio } from "../harness/measurement/trio.js";
 import { Member, memberEnvironment } from "../harness/member.js";
-import { Side } from "../harness/side.js";
-import { Trio } from "../harness/trio.js";
 import { type Commands, columnsOf, inTurns, mapServers, printFigure } from "./servers.js";
 import { type Line, median } from "./table.js";
 

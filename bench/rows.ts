@@ -6,7 +6,7 @@ import { CompareAndSwapWork, MixedWork, PutWork, RangeWork } from "../harness/ge
 import { LeaseGrantWork, runKeepAlives } from "../harness/generator/lease-work.js";
 import { LoginWork } from "../harness/generator/login-work.js";
 import { runWatches } from "../harness/generator/watch-load.js";
-import type { Side } from "../harness/side.js";
+import type { Side } from "../harness/measurement/side.js";
 import { addUsers, credentialsOf, jwtFlag, logIn, manyRoles } from "./users.js";
 
 /** What is compared: the rate, where more is better, or the median latency, where less is. */

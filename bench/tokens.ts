@@ -6,8 +6,8 @@
 
 import { type LoopResult, runClosedLoop } from "../harness/generator/closed-loop.js";
 import { PutWork, RangeWork } from "../harness/generator/kv-work.js";
+import { Side } from "../harness/measurement/side.js";
 import { Member } from "../harness/member.js";
-import { Side } from "../harness/side.js";
 import { type Line, median } from "./table.js";
 import { addUsers, disable, jwtFlag, logIn } from "./users.js";
 

@@ -2,7 +2,7 @@
 
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { librariesOf, type Manifest } from "../harness/manifests.js";
+import { librariesOf, type Manifest } from "../harness/packaging/manifests.js";
 import { checkRepository, type Violation } from "./check-imports/rules.js";
 import { isIncluded } from "./library/included.js";
 

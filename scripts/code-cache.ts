@@ -9,9 +9,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { Side } from "../harness/measurement/side.js";
+import { Trio } from "../harness/measurement/trio.js";
 import type { Member } from "../harness/member.js";
-import { Side } from "../harness/side.js";
-import { Trio } from "../harness/trio.js";
 
 /** A cache serves only the flags that it was written under. V8's defaults, given explicitly, keep a member from changing these. */
 const defaultHeapGrowth = ["--heap-growing-percent=0", "--semi-space-growth-factor=2"];

@@ -9,12 +9,12 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type Etcd } from "@etcd-ts/client";
 import type { Browser, Page } from "playwright-core";
-import { startChromium } from "../harness/chromium.js";
-import { ourServer } from "../harness/comparison.js";
+import { ourServer } from "../harness/checks/comparison.js";
+import { readOptions } from "../harness/checks/options.js";
+import { Trio } from "../harness/measurement/trio.js";
 import { splitCommand } from "../harness/member.js";
-import { readOptions } from "../harness/options.js";
+import { startChromium } from "../harness/programs/chromium.js";
 import { repository } from "../harness/repository.js";
-import { Trio } from "../harness/trio.js";
 
 const pages = {
   keys: "#/key//config/web/features",

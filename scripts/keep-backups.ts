@@ -12,7 +12,7 @@ import { EtcdClient } from "@etcd-ts/client";
 import { enableAuth, setAlarm } from "../harness/backups/operations.js";
 import { type ClusterState, stateOf } from "../harness/backups/state.js";
 import { rootPassword } from "../harness/backups/subject.js";
-import { packData } from "../harness/kept-data.js";
+import { packData } from "../harness/data-files/kept-data.js";
 import { Member } from "../harness/member.js";
 import { repository } from "../harness/repository.js";
 

@@ -13,7 +13,7 @@ import { type BackupOptions, findRestorePoint, Repository, takeBackup } from "@e
 import { setCurrentHistory } from "@etcd-ts/backup/internal";
 import { stateOf } from "../harness/backups/state.js";
 import { Subject } from "../harness/backups/subject.js";
-import { packData } from "../harness/kept-data.js";
+import { packData } from "../harness/data-files/kept-data.js";
 import { repository } from "../harness/repository.js";
 
 const [name] = process.argv.slice(2);

@@ -8,7 +8,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { contentsOf, packData } from "../harness/kept-data.js";
+import { contentsOf, packData } from "../harness/data-files/kept-data.js";
 import { Member } from "../harness/member.js";
 import { repository } from "../harness/repository.js";
 

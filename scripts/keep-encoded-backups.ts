@@ -12,7 +12,7 @@ import { ContinuousBackup, Repository } from "@etcd-ts/backup";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { type ClusterState, stateOf } from "../harness/backups/state.js";
 import { Subject } from "../harness/backups/subject.js";
-import { packData } from "../harness/kept-data.js";
+import { packData } from "../harness/data-files/kept-data.js";
 import { repository } from "../harness/repository.js";
 
 const [name] = process.argv.slice(2);

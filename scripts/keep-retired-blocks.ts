@@ -9,7 +9,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { BatchWriter, createNodeEnv, tableNames } from "@etcd-ts/server/internal";
-import { packData, unpackData } from "../harness/kept-data.js";
+import { packData, unpackData } from "../harness/data-files/kept-data.js";
 import { repository } from "../harness/repository.js";
 
 const [name] = process.argv.slice(2);

@@ -9,7 +9,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, sep } from "node:path";
 import { build } from "rolldown";
-import { manifestOf, partsOf } from "../harness/manifests.js";
+import { manifestOf, partsOf } from "../harness/packaging/manifests.js";
 import { repository } from "../harness/repository.js";
 import { isIncluded } from "./library/included.js";
 import { bundledLicenses, licensesFile } from "./release/licenses.js";

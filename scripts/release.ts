@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { manifestOf } from "../harness/manifests.js";
+import { manifestOf } from "../harness/packaging/manifests.js";
 import { repository } from "../harness/repository.js";
 import { writeArchive } from "./release/archive.js";
 import { licensesFile } from "./release/licenses.js";

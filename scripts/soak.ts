@@ -5,7 +5,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { report, type Totals } from "../harness/checks.js";
+import { report, type Totals } from "../harness/checks/checks.js";
 
 export type SoakResult = Totals;
 

@@ -5,9 +5,9 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
+import type { Trio } from "../../harness/measurement/trio.js";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
-import type { Trio } from "../../harness/trio.js";
 import { largeValues, mixedLoad } from "./driver.js";
 import { addMember, clusterShare, countOf, failures, type Report, type Run, reporter, withTrio } from "./scenarios.js";
 

@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { databaseFile } from "../../harness/damage.js";
+import { databaseFile } from "../../harness/data-files/damage.js";
 import { Member } from "../../harness/member.js";
 import { median } from "../table.js";
 import { type Dataset, fill, hotGets, largeValues, list, mixedLoad, randomValues } from "./driver.js";

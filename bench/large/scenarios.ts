@@ -4,10 +4,10 @@ import { readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { Trio } from "../../harness/measurement/trio.js";
 import { Member, type MemberOptions } from "../../harness/member.js";
 import { freePort } from "../../harness/ports.js";
 import { describeLongest, probeModule, readLoopLog, stallMs, wallMs } from "../../harness/stall/probed-loop.js";
-import { Trio } from "../../harness/trio.js";
 import type { Line } from "../table.js";
 import {
   compact,

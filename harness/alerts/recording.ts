@@ -5,7 +5,7 @@
  */
 
 import type { ClusterMember } from "../cluster/cluster.js";
-import { type Exposition, readExposition } from "../exposition.js";
+import { type Exposition, readExposition } from "../measurement/exposition.js";
 
 export const scrapeMs = 500;
 const missing = "_";

@@ -7,7 +7,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { WebSocket } from "ws";
-import { shown } from "../authority.js";
+import { shown } from "../certificates/authority.js";
 import { foreignPrograms, repository } from "../repository.js";
 import type { ClientProgram, Secured } from "./secured.js";
 

@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
-import { Authority } from "../authority.js";
+import { Authority } from "../certificates/authority.js";
 import { Member } from "../member.js";
 
 export interface Secured {

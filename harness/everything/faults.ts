@@ -4,7 +4,7 @@
  */
 
 import { cpSync, existsSync, rmSync } from "node:fs";
-import { databaseFile, flipBitIn } from "../damage.js";
+import { databaseFile, flipBitIn } from "../data-files/damage.js";
 import type { DiskFault } from "../disk-faults/shim.js";
 import { repository } from "../repository.js";
 import { becomesReady } from "./promises.js";

@@ -5,7 +5,7 @@ import { findRestorePoint, listBackups, Repository, verifyBackups } from "@etcd-
 import type { Etcd } from "@etcd-ts/client";
 import { keysOf, restoredStateOf } from "../backups/state.js";
 import { until } from "../cluster/cluster.js";
-import { readExposition } from "../exposition.js";
+import { readExposition } from "../measurement/exposition.js";
 import { loadPrefix, type Programs } from "./programs.js";
 import type { Machine, Site } from "./site.js";
 

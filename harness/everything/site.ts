@@ -8,12 +8,12 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type Etcd } from "@etcd-ts/client";
 import { generateIdentity, identityToRecipient } from "age-encryption";
-import { Authority } from "../authority.js";
 import { MockS3 } from "../backups/mock-s3.js";
+import { Authority } from "../certificates/authority.js";
 import { type Host, Network } from "../cluster/network.js";
 import { FaultyDisk, SteppedClock } from "../disk-faults/shim.js";
 import { type CertificateFiles, memberEnvironment } from "../member.js";
-import { MockDns } from "../mock-dns.js";
+import { MockDns } from "../network/mock-dns.js";
 import { foreignPrograms, repository } from "../repository.js";
 import { Service } from "./service.js";
 

@@ -1,6 +1,6 @@
 /** What happens to a sample before a decoder gets it. */
 
-import { mutate, type SeededRandom } from "../random-messages.js";
+import { mutate, type SeededRandom } from "./random-messages.js";
 
 /** Longest input: at this size, what takes more than linear time shows it, and what takes linear time is well within it. */
 const inputBytesMax = 64 * 1024;

@@ -5,8 +5,8 @@
 
 import { readFileSync } from "node:fs";
 import { getHeapStatistics } from "node:v8";
-import { SeededRandom } from "../random-messages.js";
 import { damage } from "./damage.js";
+import { SeededRandom } from "./random-messages.js";
 import type { FuzzTarget } from "./target.js";
 
 /** CPU time that a case may take on a machine that does `referenceWork` in `referenceMs`. */

@@ -1,6 +1,6 @@
 /** A decoder of what comes from outside, as the fuzzer sees it. */
 
-import type { SeededRandom } from "../random-messages.js";
+import type { SeededRandom } from "./random-messages.js";
 
 export interface FuzzTarget {
   /** Input that the decoder takes; any kind of it, as the draws will. */

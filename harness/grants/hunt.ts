@@ -11,7 +11,7 @@ import { EtcdClient } from "@etcd-ts/client";
 import { connectInProcess, type InProcessConnection, type Status } from "@etcd-ts/grpc";
 import { type Etcd, startEtcd } from "@etcd-ts/server";
 import { HealthService, memberServices } from "@etcd-ts/server/internal";
-import { SeededRandom } from "../random-messages.js";
+import { SeededRandom } from "../fuzz/random-messages.js";
 import { allKeys, holds, type KeyRange, keysShown, randomGrant, wireRange } from "./key-ranges.js";
 import { leaseIds, type Program, Programs } from "./programs.js";
 

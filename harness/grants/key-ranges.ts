@@ -5,7 +5,7 @@
  */
 
 import { bytesFromLatin1 } from "@etcd-ts/api";
-import type { SeededRandom } from "../random-messages.js";
+import type { SeededRandom } from "../fuzz/random-messages.js";
 
 /** `rangeEnd` as on the wire: "" = the key alone, "\0" = every key from `key` on. */
 export interface KeyRange {

@@ -9,7 +9,7 @@ import type {
   RequestOpInit,
   TxnRequestInit,
 } from "@etcd-ts/api/etcdserverpb";
-import type { SeededRandom } from "../random-messages.js";
+import type { SeededRandom } from "../fuzz/random-messages.js";
 import { allKeys, type KeyRange, randomRange, wireRange } from "./key-ranges.js";
 
 export interface Program {

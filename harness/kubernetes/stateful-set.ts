@@ -8,7 +8,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { until } from "../cluster/cluster.js";
 import type { Host, Network } from "../cluster/network.js";
-import type { MockDns } from "../mock-dns.js";
+import type { MockDns } from "../network/mock-dns.js";
 import { type KubernetesObject, type StatefulSet, statefulSetIn } from "./objects.js";
 import { Pod } from "./pod.js";
 

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { existsSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
-import { Authority } from "../authority.js";
+import { Authority } from "../certificates/authority.js";
 import { until } from "../cluster/cluster.js";
 import { foreignPrograms, repository } from "../repository.js";
 import { type Flags, Program } from "./program.js";

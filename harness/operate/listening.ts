@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { request as requestPlain } from "node:http";
 import { request as requestSecure } from "node:https";
 import { join } from "node:path";
-import { Authority } from "../authority.js";
+import { Authority } from "../certificates/authority.js";
 import { freePort } from "../ports.js";
 import { foreignPrograms } from "../repository.js";
 import { type Kind, Program } from "./program.js";

@@ -8,7 +8,7 @@ import { MessageReader, MessageWriter } from "../generator/message.js";
 import { callOnce } from "../generator/one-call.js";
 import type { Region } from "../generator/region.js";
 import { watchPath } from "../generator/watch-load.js";
-import type { Side } from "../side.js";
+import type { Side } from "../measurement/side.js";
 
 const latin1 = (text: string): Uint8Array => Buffer.from(text, "latin1");
 const writer = (): MessageWriter => new MessageWriter(128);

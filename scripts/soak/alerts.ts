@@ -9,8 +9,8 @@
 
 import { Recording } from "../../harness/alerts/recording.js";
 import { alertNames, firing, metricNames, prepare } from "../../harness/alerts/rules.js";
+import { readOptions } from "../../harness/checks/options.js";
 import { Cluster, type Kind } from "../../harness/cluster/cluster.js";
-import { readOptions } from "../../harness/options.js";
 import type { SoakResult } from "../soak.js";
 
 /** Scrapes, each of which stands for half a minute. */

@@ -22,7 +22,7 @@ import { environmentOf, objectsIn, secret, statefulSetIn } from "../../harness/k
 import { scenarios } from "../../harness/kubernetes/scenarios.js";
 import { checkValues } from "../../harness/kubernetes/value-checks.js";
 import { refusedValues, variants } from "../../harness/kubernetes/variants.js";
-import { MockDns } from "../../harness/mock-dns.js";
+import { MockDns } from "../../harness/network/mock-dns.js";
 import { buildRelease, releaseDirectory } from "../../harness/operate/earlier-build.js";
 import { foreignPrograms, repository } from "../../harness/repository.js";
 import type { SoakResult } from "../soak.js";

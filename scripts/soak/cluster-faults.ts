@@ -6,11 +6,11 @@
  *   node build/scripts/soak.js cluster-faults [--scenario NAME] [--sample] [--rounds N]
  */
 
+import { readOptions } from "../../harness/checks/options.js";
 import { Cluster, type ClusterMember, delay, statusOf, until } from "../../harness/cluster/cluster.js";
 import { type Fault, faults } from "../../harness/cluster/faults.js";
 import { FreshReads } from "../../harness/cluster/fresh-reads.js";
 import { Load, WatchRecord } from "../../harness/cluster/load.js";
-import { readOptions } from "../../harness/options.js";
 
 const writers = 20;
 /** For some puts, on a machine that may be busy. */

@@ -20,8 +20,8 @@ import {
   sizeInternalRequest,
   toJson,
 } from "@etcd-ts/api";
-import { readOptions } from "../../harness/options.js";
-import { codecOf, encodeAlone, mutate, randomMessage, SeededRandom } from "../../harness/random-messages.js";
+import { readOptions } from "../../harness/checks/options.js";
+import { codecOf, encodeAlone, mutate, randomMessage, SeededRandom } from "../../harness/fuzz/random-messages.js";
 
 /** One frame for Go, and what is expected of its answer. */
 interface Probe {

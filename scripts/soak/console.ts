@@ -11,14 +11,14 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { connect, op } from "@etcd-ts/client";
 import type { Page } from "playwright-core";
-import { startChromium } from "../../harness/chromium.js";
+import { readOptions } from "../../harness/checks/options.js";
 import { runClosedLoop } from "../../harness/generator/closed-loop.js";
 import type { Histogram } from "../../harness/generator/histogram.js";
 import { benchmarkKeys } from "../../harness/generator/key-space.js";
 import { PutWork, Steps } from "../../harness/generator/kv-work.js";
 import { Revisions } from "../../harness/generator/revisions.js";
 import { Member } from "../../harness/member.js";
-import { readOptions } from "../../harness/options.js";
+import { startChromium } from "../../harness/programs/chromium.js";
 import { repository } from "../../harness/repository.js";
 
 const openMsMax = 1000;

@@ -6,9 +6,9 @@
  * Prints a table for each origin and size: `serves` is the right data, `refuses` a clear refusal that changed nothing.
  */
 
+import { readOptions } from "../../harness/checks/options.js";
 import { origins } from "../../harness/data-files/histories.js";
 import { FaultTable, faults } from "../../harness/data-files/table.js";
-import { readOptions } from "../../harness/options.js";
 
 const columnWidth = 14;
 const pathWidth = 52;

@@ -23,7 +23,7 @@ import { Programs } from "../../harness/everything/programs.js";
 import * as promises from "../../harness/everything/promises.js";
 import { type Machine, Site } from "../../harness/everything/site.js";
 import { memberEnvironment } from "../../harness/member.js";
-import { isInNamespaces, runInNamespaces } from "../../harness/namespaces.js";
+import { isInNamespaces, runInNamespaces } from "../../harness/network/namespaces.js";
 import { seededDraw } from "../../harness/random.js";
 import type { SoakResult } from "../soak.js";
 

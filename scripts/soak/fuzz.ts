@@ -11,8 +11,8 @@
 import { parseArgs } from "node:util";
 import { Hunter } from "../../harness/fuzz/hunt.js";
 import { inputOf } from "../../harness/fuzz/one-case.js";
+import { SeededRandom } from "../../harness/fuzz/random-messages.js";
 import { targets } from "../../harness/fuzz/targets.js";
-import { SeededRandom } from "../../harness/random-messages.js";
 
 const shownBytesMax = 2000;
 

@@ -4,8 +4,8 @@
  *   node build/scripts/soak.js grants [--count 100000] [--seed 1]
  */
 
+import { readOptions } from "../../harness/checks/options.js";
 import { GrantsHunt, programsPerRound } from "../../harness/grants/hunt.js";
-import { readOptions } from "../../harness/options.js";
 
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
   const { count, seed: first } = readOptions(args, { count: 100_000, seed: 1 });

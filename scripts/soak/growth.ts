@@ -9,13 +9,13 @@
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { readOptions } from "../../harness/checks/options.js";
 import { runClosedLoop } from "../../harness/generator/closed-loop.js";
 import { PutWork, Steps } from "../../harness/generator/kv-work.js";
 import { MessageWriter } from "../../harness/generator/message.js";
 import { callOnce } from "../../harness/generator/one-call.js";
+import { Side } from "../../harness/measurement/side.js";
 import { Member } from "../../harness/member.js";
-import { readOptions } from "../../harness/options.js";
-import { Side } from "../../harness/side.js";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..");
 const rounds = 10;

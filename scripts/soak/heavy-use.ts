@@ -5,7 +5,7 @@
  *   node build/scripts/soak.js heavy-use [SCENARIO...]
  */
 
-import { buildHeavyUse, useHeavily } from "../../harness/heavy-use.js";
+import { buildHeavyUse, useHeavily } from "../../harness/clients/heavy-use.js";
 import { Member } from "../../harness/member.js";
 
 const scenarios = [

@@ -14,15 +14,15 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Worker } from "node:worker_threads";
 import { EtcdClient, type EtcdClientOptions } from "@etcd-ts/client";
-import { Authority } from "../../harness/authority.js";
+import { Authority } from "../../harness/certificates/authority.js";
 import { commands, type Kind } from "../../harness/cluster/cluster.js";
 import { type Attack, sleep } from "../../harness/hostile/attack.js";
 import type { AttackOrder } from "../../harness/hostile/attack.worker.js";
 import { attacks } from "../../harness/hostile/attacks.js";
 import { HonestClients, type ResponseCounts } from "../../harness/hostile/honest-clients.js";
+import { Side } from "../../harness/measurement/side.js";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
-import { Side } from "../../harness/side.js";
 
 const heldMsMax = 5000;
 /** Honest clients go on for so long behind the attack, whose traces may outlive it. */

@@ -4,8 +4,8 @@
  *   node build/scripts/soak.js kill [--kills 2000] [--seed 1]
  */
 
+import { readOptions } from "../../harness/checks/options.js";
 import { killMember } from "../../harness/disk-faults/member-faults.js";
-import { readOptions } from "../../harness/options.js";
 import { seededDraw } from "../../harness/random.js";
 
 /** Kills of one data directory, before a new one is begun. */

@@ -6,9 +6,9 @@
  *   node build/scripts/soak.js leader-loss [--kills 100] [--freezes 20] [--restarts 100]
  */
 
+import { readOptions } from "../../harness/checks/options.js";
 import { Cluster, type ClusterMember, delay } from "../../harness/cluster/cluster.js";
 import { SteadyLoad } from "../../harness/cluster/steady-load.js";
-import { readOptions } from "../../harness/options.js";
 
 /** Time for the client to connect to a restarted member again. */
 const settleMs = 1500;

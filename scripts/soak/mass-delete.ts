@@ -8,12 +8,12 @@
 import { mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { readOptions } from "../../harness/checks/options.js";
 import { MessageWriter } from "../../harness/generator/message.js";
 import { callOnce } from "../../harness/generator/one-call.js";
+import { Side } from "../../harness/measurement/side.js";
+import { Trio } from "../../harness/measurement/trio.js";
 import type { Member } from "../../harness/member.js";
-import { readOptions } from "../../harness/options.js";
-import { Side } from "../../harness/side.js";
-import { Trio } from "../../harness/trio.js";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..");
 

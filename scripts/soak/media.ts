@@ -13,7 +13,7 @@ import { parseArgs } from "node:util";
 import { EtcdClient } from "@etcd-ts/client";
 import { ImageReader } from "@etcd-ts/server/internal";
 import { Cluster, type ClusterMember, type Kind } from "../../harness/cluster/cluster.js";
-import { databaseFile } from "../../harness/damage.js";
+import { databaseFile } from "../../harness/data-files/damage.js";
 import type { Member } from "../../harness/member.js";
 import { seededDraw } from "../../harness/random.js";
 import type { SoakResult } from "../soak.js";

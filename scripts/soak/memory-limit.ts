@@ -13,7 +13,7 @@ import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { EtcdClient, isEtcdError, op } from "@etcd-ts/client";
-import { ourServer } from "../../harness/comparison.js";
+import { ourServer } from "../../harness/checks/comparison.js";
 import { Member, splitCommand } from "../../harness/member.js";
 import type { SoakResult } from "../soak.js";
 

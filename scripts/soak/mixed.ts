@@ -4,7 +4,7 @@
  *   node build/scripts/soak.js mixed [--rounds 10]
  */
 
-import { readOptions } from "../../harness/options.js";
+import { readOptions } from "../../harness/checks/options.js";
 import { run as runOnce } from "../../tests/interop/mixed.js";
 
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {

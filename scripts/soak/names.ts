@@ -7,11 +7,11 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { parseArgs, promisify } from "node:util";
-import { ourServer } from "../../harness/comparison.js";
+import { ourServer } from "../../harness/checks/comparison.js";
 import { Member, splitCommand } from "../../harness/member.js";
-import { MockDns, type MockName } from "../../harness/mock-dns.js";
-import { programChecks } from "../../harness/named-programs.js";
-import { isInNamespaces, runInNamespaces } from "../../harness/namespaces.js";
+import { MockDns, type MockName } from "../../harness/network/mock-dns.js";
+import { programChecks } from "../../harness/network/named-programs.js";
+import { isInNamespaces, runInNamespaces } from "../../harness/network/namespaces.js";
 import { repository } from "../../harness/repository.js";
 import type { SoakResult } from "../soak.js";
 

@@ -7,6 +7,7 @@
  * `--sample`: our member alone, and of the rows those that take a second or two.
  */
 
+import { readOptions } from "../../harness/checks/options.js";
 import { backupRows } from "../../harness/operate/backing-up.js";
 import { listeningRows } from "../../harness/operate/listening.js";
 import { loggingRows } from "../../harness/operate/logging.js";
@@ -19,7 +20,6 @@ import { spaceRows } from "../../harness/operate/space.js";
 import { startingRows } from "../../harness/operate/starting.js";
 import { tracingRows } from "../../harness/operate/tracing.js";
 import { versionRows } from "../../harness/operate/versions.js";
-import { readOptions } from "../../harness/options.js";
 
 const rows: readonly Row[] = [
   ...startingRows,

@@ -9,9 +9,9 @@
  * by a sync that fails, and cuts the power 25 times in the log of what they did. Needs gcc.
  */
 
+import { readOptions } from "../../harness/checks/options.js";
 import { Lives } from "../../harness/disk-faults/lives.js";
 import { cutMember, failDisk } from "../../harness/disk-faults/member-faults.js";
-import { readOptions } from "../../harness/options.js";
 import { seededDraw } from "../../harness/random.js";
 
 const cutsPerSeed = 25;

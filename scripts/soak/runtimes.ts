@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Member } from "../../harness/member.js";
-import { install, pack, run as runProgram } from "../../harness/packed.js";
+import { install, pack, run as runProgram } from "../../harness/packaging/packed.js";
 import { repository } from "../../harness/repository.js";
 
 const runtimes = { "nodejs=20": "node", "nodejs=22": "node", "nodejs=24": "node", bun: "bun" };

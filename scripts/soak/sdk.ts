@@ -8,9 +8,9 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { EtcdClient, toText } from "@etcd-ts/client";
+import { readOptions } from "../../harness/checks/options.js";
 import { Member } from "../../harness/member.js";
-import { readOptions } from "../../harness/options.js";
-import { CuttableProxy } from "../../harness/proxy.js";
+import { CuttableProxy } from "../../harness/network/proxy.js";
 import { foreignPrograms, repository } from "../../harness/repository.js";
 import type { SoakResult } from "../soak.js";
 

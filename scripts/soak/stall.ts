@@ -12,9 +12,9 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { readOptions } from "../../harness/checks/options.js";
+import { Side } from "../../harness/measurement/side.js";
 import { Member } from "../../harness/member.js";
-import { readOptions } from "../../harness/options.js";
-import { Side } from "../../harness/side.js";
 import type { LoopLog } from "../../harness/stall/loop-probe.js";
 import {
   describeLongest,

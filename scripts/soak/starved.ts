@@ -8,11 +8,11 @@
  */
 
 import assert from "node:assert";
-import { startBusy, stopBusy } from "../../harness/busy.js";
+import { readOptions } from "../../harness/checks/options.js";
 import { Cluster, type Kind } from "../../harness/cluster/cluster.js";
 import { Load } from "../../harness/cluster/load.js";
-import { readExposition } from "../../harness/exposition.js";
-import { readOptions } from "../../harness/options.js";
+import { startBusy, stopBusy } from "../../harness/measurement/busy.js";
+import { readExposition } from "../../harness/measurement/exposition.js";
 
 const kinds = ["ours", "go"] as const satisfies readonly Kind[];
 const writers = 10;

@@ -6,7 +6,7 @@
  * `--bytes` is the size of a segment.
  */
 
-import { readOptions } from "../../harness/options.js";
+import { readOptions } from "../../harness/checks/options.js";
 import { DamageCheck, sectorBytes } from "../../harness/wal/wal-damage.js";
 import { writeSample } from "../../harness/wal/wal-sample.js";
 

@@ -16,12 +16,12 @@ import { op } from "@etcd-ts/client";
 import { startEtcd } from "@etcd-ts/server";
 import { damagePorts } from "@etcd-ts/server/internal";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
-import type { CostSample } from "../../harness/cost-probe.js";
 import { runClosedLoop } from "../../harness/generator/closed-loop.js";
 import { PutWork, RangeWork, Steps } from "../../harness/generator/kv-work.js";
+import type { CostSample } from "../../harness/measurement/cost-probe.js";
+import { Side } from "../../harness/measurement/side.js";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
-import { Side } from "../../harness/side.js";
 
 describe("the etcd program", () => {
   const batchCalls = 100;
@@ -34,7 +34,7 @@ describe("the etcd program", () => {
   let filesAtStart: readonly string[];
 
   beforeAll(async () => {
-    const probe = pathToFileURL(join(repository, "build/harness/cost-probe.js"));
+    const probe = pathToFileURL(join(repository, "build/harness/measurement/cost-probe.js"));
     // Optimized code allocates less, and when it is ready depends on the machine. The large young generation makes
     // collections rare, and the synchronous sweeping frees buffers only within one.
     const v8Flags = [

@@ -7,12 +7,12 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { connect, type Etcd } from "@etcd-ts/client";
 import type { Browser, BrowserContextOptions, Locator, Page } from "playwright-core";
-import { startChromium } from "../../harness/chromium.js";
-import { ourServer } from "../../harness/comparison.js";
+import { ourServer } from "../../harness/checks/comparison.js";
+import { Trio } from "../../harness/measurement/trio.js";
 import { Member, splitCommand } from "../../harness/member.js";
 import { freePort } from "../../harness/ports.js";
+import { startChromium } from "../../harness/programs/chromium.js";
 import { foreignPrograms } from "../../harness/repository.js";
-import { Trio } from "../../harness/trio.js";
 
 export interface OpenOptions extends BrowserContextOptions {
   /** Whose page it is; the first one's unless told. */

@@ -5,8 +5,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { startChromium } from "../../harness/chromium.js";
-import { damagedKey, startDamagedCluster } from "../../harness/damaged-cluster.js";
+import { damagedKey, startDamagedCluster } from "../../harness/data-files/damaged-cluster.js";
+import { startChromium } from "../../harness/programs/chromium.js";
 
 test("the console falls back to HTTP/1.1 and says that its member is quarantined", async () => {
   const directory = mkdtempSync(join(tmpdir(), "etcd-console-tls-"));

@@ -7,8 +7,8 @@ import { bytesFromLatin1, lease, lock, type Method, messageBytes, reasonOfMessag
 import { EtcdClient } from "@etcd-ts/client";
 import { GrpcChannel } from "@etcd-ts/grpc";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type Server, subject } from "../../harness/client-servers.js";
 import { until } from "../../harness/cluster/cluster.js";
+import { type Server, subject } from "../../harness/contract/client-servers.js";
 
 const isGo = subject.name === "Go etcd";
 const key = bytesFromLatin1;

@@ -25,7 +25,7 @@ import { retries } from "@etcd-ts/api/internal/services";
 import { EtcdClient } from "@etcd-ts/client";
 import { GrpcChannel } from "@etcd-ts/grpc";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ourMember, type Server, subject } from "../../harness/client-servers.js";
+import { ourMember, type Server, subject } from "../../harness/contract/client-servers.js";
 
 const callers = ["nobody", "forger", "idle", "reader", "writer", "root"] as const;
 type Caller = (typeof callers)[number];

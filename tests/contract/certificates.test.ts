@@ -17,8 +17,13 @@ import {
   type Layout,
   numberedLayouts,
   refusedLayouts,
-} from "../../harness/certificate-layouts.js";
-import { alertFor, goClientVerdict, presentingServer, VerifyingMember } from "../../harness/certificate-matrix.js";
+} from "../../harness/certificates/certificate-layouts.js";
+import {
+  alertFor,
+  goClientVerdict,
+  presentingServer,
+  VerifyingMember,
+} from "../../harness/certificates/certificate-matrix.js";
 import { getText } from "../../packages/ctl/src/member-http.js";
 import { forwarding } from "../../packages/proxy/src/console/forward.js";
 import { memberRequests } from "../../packages/proxy/src/console/member-request.js";

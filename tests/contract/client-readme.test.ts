@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as api from "@etcd-ts/client";
 import { expect, it } from "vitest";
-import { ourMember } from "../../harness/client-servers.js";
+import { ourMember } from "../../harness/contract/client-servers.js";
 
 const readme = readFileSync(join(import.meta.dirname, "..", "..", "packages", "client", "README.md"), "utf8");
 const examples = Array.from(readme.matchAll(/```ts\n([\s\S]*?)```/g), ([, code]) => code ?? "");

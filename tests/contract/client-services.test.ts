@@ -4,7 +4,7 @@ import { election, lock, type Method } from "@etcd-ts/api";
 import { EtcdClient, toBytes, toText } from "@etcd-ts/client";
 import { GrpcChannel, unary } from "@etcd-ts/grpc";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { type Server, subject } from "../../harness/client-servers.js";
+import { type Server, subject } from "../../harness/contract/client-servers.js";
 
 describe(subject.name, () => {
   let server: Server;

@@ -2,7 +2,7 @@
 
 import { compare, Election, EtcdClient, isCompactedError, Mutex, op, Session, stm, toText } from "@etcd-ts/client";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { type Server, subject } from "../../harness/client-servers.js";
+import { type Server, subject } from "../../harness/contract/client-servers.js";
 
 describe(`the client with ${subject.name}`, () => {
   let server: Server;

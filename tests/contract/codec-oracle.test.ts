@@ -15,7 +15,14 @@ import { FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 import { decodeForLog, type FieldDescriptor, isDecodeError, messageDescriptors, nestingDepthMax } from "@etcd-ts/api";
 import fc from "fast-check";
 import { beforeAll, describe, expect, it } from "vitest";
-import { codecOf, encodeAlone, mutate, randomMessage, SeededRandom, typeNames } from "../../harness/random-messages.js";
+import {
+  codecOf,
+  encodeAlone,
+  mutate,
+  randomMessage,
+  SeededRandom,
+  typeNames,
+} from "../../harness/fuzz/random-messages.js";
 import { compileProtos } from "../../scripts/generate.js";
 
 let registry: FileRegistry;

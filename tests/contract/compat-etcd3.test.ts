@@ -11,8 +11,8 @@ import {
   Isolation,
 } from "@etcd-ts/client/compat/etcd3";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
-import { type Server, subject } from "../../harness/client-servers.js";
-import { CuttableProxy } from "../../harness/proxy.js";
+import { type Server, subject } from "../../harness/contract/client-servers.js";
+import { CuttableProxy } from "../../harness/network/proxy.js";
 
 let server: Server;
 let client: Etcd3;

@@ -11,8 +11,8 @@ import { promisify } from "node:util";
 import { EtcdError } from "@etcd-ts/api";
 import { EtcdClient, KvClient } from "@etcd-ts/client";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { ourMember, type Server, subject } from "../../harness/client-servers.js";
-import { etcdctl } from "../../harness/etcdctl.js";
+import { ourMember, type Server, subject } from "../../harness/contract/client-servers.js";
+import { etcdctl } from "../../harness/programs/etcdctl.js";
 import { repository } from "../../harness/repository.js";
 
 let server: Server;

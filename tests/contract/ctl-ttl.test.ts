@@ -3,8 +3,8 @@
 import { EtcdError } from "@etcd-ts/api";
 import { EtcdClient, KvClient } from "@etcd-ts/client";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
-import { type Server, subject } from "../../harness/client-servers.js";
-import { etcdctl } from "../../harness/etcdctl.js";
+import { type Server, subject } from "../../harness/contract/client-servers.js";
+import { etcdctl } from "../../harness/programs/etcdctl.js";
 
 let server: Server;
 let client: EtcdClient;

@@ -3,8 +3,8 @@
 import * as library from "etcd3";
 import { Etcd3 } from "etcd3";
 import { afterAll, beforeAll, expect } from "vitest";
-import { type Server, subject } from "../../harness/client-servers.js";
-import { uncalledMethods } from "../../harness/declared-methods.js";
+import { type Server, subject } from "../../harness/contract/client-servers.js";
+import { uncalledMethods } from "../../harness/contract/declared-methods.js";
 
 /** 64-bit numbers are text. */
 export const text: unknown = expect.stringMatching(/^\d+$/);

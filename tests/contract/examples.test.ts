@@ -8,11 +8,11 @@ import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
 import { connect, type Etcd } from "@etcd-ts/client";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { subject } from "../../harness/client-servers.js";
+import { subject } from "../../harness/contract/client-servers.js";
+import { subjectCommand } from "../../harness/contract/subject-process.js";
 import { Member } from "../../harness/member.js";
 import { freePort } from "../../harness/ports.js";
 import { repository } from "../../harness/repository.js";
-import { subjectCommand } from "../../harness/subject-process.js";
 
 interface Program {
   readonly child: ChildProcess;

@@ -3,8 +3,8 @@
 import { connect, type Etcd, op } from "@etcd-ts/client";
 import { nodeIo, run } from "@etcd-ts/ctl";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { type Server, subject } from "../../harness/client-servers.js";
-import { CuttableProxy } from "../../harness/proxy.js";
+import { type Server, subject } from "../../harness/contract/client-servers.js";
+import { CuttableProxy } from "../../harness/network/proxy.js";
 
 describe(`make-mirror with ${subject.name}`, () => {
   let servers: Server[] = [];

@@ -5,7 +5,7 @@ import { stat } from "node:fs/promises";
 import { promisify } from "node:util";
 import { parseHosts, parseResolvConf, Resolver } from "@etcd-ts/grpc/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { MockDns } from "../../harness/mock-dns.js";
+import { MockDns } from "../../harness/network/mock-dns.js";
 import { freePort } from "../../harness/ports.js";
 
 let dns: MockDns;

@@ -4,7 +4,7 @@ import { kv } from "@etcd-ts/api";
 import { EtcdClient, toText } from "@etcd-ts/client";
 import { GrpcChannel, unary } from "@etcd-ts/grpc";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { type Server, subject } from "../../harness/client-servers.js";
+import { type Server, subject } from "../../harness/contract/client-servers.js";
 
 let server: Server;
 let client: EtcdClient;

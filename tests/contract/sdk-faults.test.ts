@@ -19,10 +19,10 @@ import {
   toText,
 } from "@etcd-ts/client";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { Authority } from "../../harness/authority.js";
-import { type Server, subject } from "../../harness/client-servers.js";
+import { Authority } from "../../harness/certificates/authority.js";
+import { type Server, subject } from "../../harness/contract/client-servers.js";
+import { CuttableProxy } from "../../harness/network/proxy.js";
 import { freePort } from "../../harness/ports.js";
-import { CuttableProxy } from "../../harness/proxy.js";
 import { repository } from "../../harness/repository.js";
 
 const run = promisify(execFile);

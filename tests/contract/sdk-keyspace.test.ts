@@ -2,8 +2,8 @@
 
 import { bytes, compare, connect, InvalidCursorError, json, op } from "@etcd-ts/client";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { subject } from "../../harness/client-servers.js";
-import { CuttableProxy } from "../../harness/proxy.js";
+import { subject } from "../../harness/contract/client-servers.js";
+import { CuttableProxy } from "../../harness/network/proxy.js";
 
 async function keysOf(entries) {
   const keys = [];

@@ -5,11 +5,11 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { connect, HistoryChangedError } from "@etcd-ts/client";
 import { describe, expect, it } from "vitest";
-import { subject } from "../../harness/client-servers.js";
+import { subject } from "../../harness/contract/client-servers.js";
+import { restore, saveSnapshot, subjectCommand } from "../../harness/contract/subject-process.js";
+import { Trio } from "../../harness/measurement/trio.js";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
-import { restore, saveSnapshot, subjectCommand } from "../../harness/subject-process.js";
-import { Trio } from "../../harness/trio.js";
 
 const command = subjectCommand("etcd");
 

@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { subject } from "../../harness/client-servers.js";
+import { subject } from "../../harness/contract/client-servers.js";
 import { repository } from "../../harness/repository.js";
 
 const page = readFileSync(join(repository, "docs/guides/sdk.md"), "utf8");

@@ -15,7 +15,7 @@ import {
 } from "@etcd-ts/client";
 import { Etcd3 } from "@etcd-ts/client/compat/etcd3";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { ourMember, type Server, subject } from "../../harness/client-servers.js";
+import { ourMember, type Server, subject } from "../../harness/contract/client-servers.js";
 import { repository } from "../../harness/repository.js";
 
 async function aborted(signal: AbortSignal): Promise<void> {

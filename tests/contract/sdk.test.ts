@@ -2,7 +2,7 @@
 
 import { compare, connect, type Etcd, isCompactedError, json, op, toText } from "@etcd-ts/client";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { type Server, subject } from "../../harness/client-servers.js";
+import { type Server, subject } from "../../harness/contract/client-servers.js";
 
 interface User {
   readonly age: number;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { readOptions } from "../../harness/options.js";
+import { readOptions } from "../../harness/checks/options.js";
 
 const defaults = { kills: 100, only: "", sample: false };
 

@@ -13,7 +13,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { ourServer, printDifference, type Totals } from "../../harness/comparison.js";
+import { ourServer, printDifference, type Totals } from "../../harness/checks/comparison.js";
 import { splitCommand } from "../../harness/member.js";
 import { foreignPrograms } from "../../harness/repository.js";
 import { type Difference, ServerPair } from "./compare.js";

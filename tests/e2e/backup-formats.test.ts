@@ -8,7 +8,7 @@ import { identityToRecipient } from "age-encryption";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { missingLeases, restoredStateOf, stateOf } from "../../harness/backups/state.js";
 import { Subject } from "../../harness/backups/subject.js";
-import { unpackData } from "../../harness/kept-data.js";
+import { unpackData } from "../../harness/data-files/kept-data.js";
 import { readRetention } from "../../packages/backup/src/records.js";
 
 let root: string;

@@ -13,7 +13,7 @@ import { EtcdClient } from "@etcd-ts/client";
 import { GrpcChannel, unary } from "@etcd-ts/grpc";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { WebSocket } from "ws";
-import { Authority, shown } from "../../harness/authority.js";
+import { Authority, shown } from "../../harness/certificates/authority.js";
 import { Member } from "../../harness/member.js";
 import { freePorts } from "../../harness/ports.js";
 import { repository } from "../../harness/repository.js";

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TLSSocket } from "node:tls";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { Authority } from "../../harness/authority.js";
+import { Authority } from "../../harness/certificates/authority.js";
 import { Cluster, type ClusterMember } from "../../harness/cluster/cluster.js";
 
 const directory = mkdtempSync(join(tmpdir(), "etcd-peer-tls-"));

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Io, nodeIo, run } from "@etcd-ts/ctl";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { ourMember, type Server } from "../../harness/client-servers.js";
+import { ourMember, type Server } from "../../harness/contract/client-servers.js";
 
 const root = join(import.meta.dirname, "..", "..");
 

@@ -17,7 +17,7 @@ import {
   untilMetric,
   valueAt,
   wrongValue,
-} from "../../harness/data-states.js";
+} from "../../harness/data-files/data-states.js";
 import { repository } from "../../harness/repository.js";
 
 let cluster: Cluster;

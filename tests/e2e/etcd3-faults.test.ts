@@ -12,7 +12,7 @@ import {
 import { etcdForTests } from "@etcd-ts/server";
 import * as hooks from "vitest";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { CuttableProxy } from "../../harness/proxy.js";
+import { CuttableProxy } from "../../harness/network/proxy.js";
 
 const etcd = etcdForTests(hooks);
 const tooLongTtl = 1e10;

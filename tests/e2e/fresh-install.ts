@@ -15,9 +15,9 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { Checks, report } from "../../harness/checks.js";
+import { Checks, report } from "../../harness/checks/checks.js";
 import { Member } from "../../harness/member.js";
-import { install, pack, run } from "../../harness/packed.js";
+import { install, pack, run } from "../../harness/packaging/packed.js";
 import { repository } from "../../harness/repository.js";
 import { checkGitInstalls, checkTarball, lintTarballs } from "./install-package.js";
 

@@ -9,9 +9,9 @@ import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
-import type { Checks } from "../../harness/checks.js";
+import type { Checks } from "../../harness/checks/checks.js";
 import { Member } from "../../harness/member.js";
-import { install, run } from "../../harness/packed.js";
+import { install, run } from "../../harness/packaging/packed.js";
 import { repository } from "../../harness/repository.js";
 import { versionOf } from "../../scripts/release/version.js";
 import { checkIncludedLibraries } from "./install-libraries.js";

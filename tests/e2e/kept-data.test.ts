@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNodeEnv, damagePorts } from "@etcd-ts/server/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { contentsOf, unpackData } from "../../harness/kept-data.js";
+import { contentsOf, unpackData } from "../../harness/data-files/kept-data.js";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
 

@@ -14,7 +14,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { build, formatBuild } from "@etcd-ts/api/internal/build";
 import { parse } from "yaml";
-import { Checks, report } from "../../harness/checks.js";
+import { Checks, report } from "../../harness/checks/checks.js";
 import { until } from "../../harness/cluster/cluster.js";
 import { environmentOf, filesOf, objectsIn, secret, statefulSetIn } from "../../harness/kubernetes/objects.js";
 import { repository } from "../../harness/repository.js";

@@ -5,8 +5,8 @@ import { existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:
 import { tmpdir } from "node:os";
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster } from "../../harness/cluster/cluster.js";
-import { flipBitIn } from "../../harness/damage.js";
-import { etcdutl, fingerprint, flipBitsAt, startFromSnapshot } from "../../harness/tools.js";
+import { flipBitIn } from "../../harness/data-files/damage.js";
+import { etcdutl, fingerprint, flipBitsAt, startFromSnapshot } from "../../harness/programs/tools.js";
 
 test("damage that would keep the member from starting is not accepted, and a salvage finds the rows in the log", async () => {
   const output = mkdtempSync(`${tmpdir()}/etcd-salvage-`);

@@ -5,7 +5,7 @@ import { compare, EtcdClient, isConcurrencyError, json, op, stm, toText } from "
 import { etcdForTests, startEtcd } from "@etcd-ts/server";
 import * as hooks from "vitest";
 import { expect, onTestFinished, test } from "vitest";
-import { CuttableProxy } from "../../harness/proxy.js";
+import { CuttableProxy } from "../../harness/network/proxy.js";
 
 const etcd = etcdForTests(hooks);
 const portOf = () => Number(etcd.endpoints[0]!.split(":").at(-1));

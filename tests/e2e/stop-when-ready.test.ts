@@ -5,8 +5,8 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { afterEach, expect, onTestFinished, test } from "vitest";
 import { Program, removeAll } from "../../harness/operate/program.js";
+import { etcdutl } from "../../harness/programs/tools.js";
 import { repository } from "../../harness/repository.js";
-import { etcdutl } from "../../harness/tools.js";
 
 afterEach(removeAll);
 

@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
 import { GrpcChannel, GrpcServer } from "@etcd-ts/grpc";
 import { afterEach, expect, it } from "vitest";
+import { ourServer } from "../../harness/checks/comparison.js";
 import { Cluster } from "../../harness/cluster/cluster.js";
-import { ourServer } from "../../harness/comparison.js";
 import { Member, splitCommand } from "../../harness/member.js";
 import { freePort, freePorts } from "../../harness/ports.js";
-import { ProgramBeside } from "../../harness/program-beside.js";
+import { ProgramBeside } from "../../harness/programs/program-beside.js";
 import { repository } from "../../harness/repository.js";
 
 const program = [join(repository, "bin", "etcd"), "gateway", "start"];

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSyn
 import { basename, dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Cluster } from "../../harness/cluster/cluster.js";
-import { databaseFile } from "../../harness/damage.js";
+import { databaseFile } from "../../harness/data-files/damage.js";
 import { mountBadSectorVolume } from "../../harness/disk-faults/bad-sector.js";
 
 const value = randomBytes(30_000);

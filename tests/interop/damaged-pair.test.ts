@@ -4,9 +4,9 @@ import { createHash } from "node:crypto";
 import { renameSync } from "node:fs";
 import { afterEach, expect, test } from "vitest";
 import { until } from "../../harness/cluster/cluster.js";
-import { flipBitIn } from "../../harness/damage.js";
+import { flipBitIn } from "../../harness/data-files/damage.js";
 import { Program, removeAll } from "../../harness/operate/program.js";
-import { ourTool, runTool } from "../../harness/tools.js";
+import { ourTool, runTool } from "../../harness/programs/tools.js";
 
 afterEach(removeAll);
 

@@ -11,10 +11,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Etcd3, EtcdLockFailedError, STMConflictError } from "etcd3";
-import { Authority } from "../../harness/authority.js";
-import { ourServer, type Totals } from "../../harness/comparison.js";
+import { Authority } from "../../harness/certificates/authority.js";
+import { ourServer, type Totals } from "../../harness/checks/comparison.js";
 import { Member, splitCommand } from "../../harness/member.js";
-import { CuttableProxy } from "../../harness/proxy.js";
+import { CuttableProxy } from "../../harness/network/proxy.js";
 
 interface World {
   /** Connected through the proxy. */

@@ -8,7 +8,7 @@
 import { request } from "node:http";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { ourServer, printDifference, type Totals } from "../../harness/comparison.js";
+import { ourServer, printDifference, type Totals } from "../../harness/checks/comparison.js";
 import { Member, splitCommand } from "../../harness/member.js";
 import { foreignPrograms } from "../../harness/repository.js";
 

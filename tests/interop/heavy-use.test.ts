@@ -1,6 +1,6 @@
 /** No guard fires on heavy but legitimate use by Go's client. `npm run soak -- heavy-use` has the full counts. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { buildHeavyUse, useHeavily } from "../../harness/heavy-use.js";
+import { buildHeavyUse, useHeavily } from "../../harness/clients/heavy-use.js";
 import { Member } from "../../harness/member.js";
 
 let member: Member;

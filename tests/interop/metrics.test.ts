@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { compare, EtcdClient, op } from "@etcd-ts/client";
 import { type Etcd, startEtcd } from "@etcd-ts/server";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { type Exposition, readExposition } from "../../harness/exposition.js";
+import { type Exposition, readExposition } from "../../harness/measurement/exposition.js";
 import { Member } from "../../harness/member.js";
 import { freePorts } from "../../harness/ports.js";
 

@@ -8,7 +8,7 @@ import { EtcdError, reasonOfMessage } from "@etcd-ts/api";
 import type { EtcdClient } from "@etcd-ts/client";
 import { ImageReader } from "@etcd-ts/server/internal";
 import { Cluster, type ClusterMember, type Kind } from "../../harness/cluster/cluster.js";
-import { SeededRandom } from "../../harness/random-messages.js";
+import { SeededRandom } from "../../harness/fuzz/random-messages.js";
 
 const users = ["u1", "u2", "u3", "u4"];
 const roles = ["r1", "r2", "r3", "r4"];

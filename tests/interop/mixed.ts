@@ -6,7 +6,7 @@
  */
 
 import { EtcdClient } from "@etcd-ts/client";
-import { Checks, report, type Totals } from "../../harness/checks.js";
+import { Checks, report, type Totals } from "../../harness/checks/checks.js";
 import { Cluster, type ClusterMember, type Kind, statusOf, until } from "../../harness/cluster/cluster.js";
 import { Load, WatchRecord } from "../../harness/cluster/load.js";
 import { changeUsers } from "./mixed-users.js";

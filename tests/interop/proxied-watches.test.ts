@@ -6,8 +6,8 @@ import {
   compareRandomWatchers,
   type ProxiedMember,
   startProxiedMember,
-} from "../../harness/proxied-watches.js";
-import { RawWatch } from "../../harness/raw-watch.js";
+} from "../../harness/clients/proxied-watches.js";
+import { RawWatch } from "../../harness/clients/raw-watch.js";
 
 let behind: ProxiedMember;
 

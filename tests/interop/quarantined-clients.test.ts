@@ -4,9 +4,9 @@ import { execFile, spawn } from "node:child_process";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import { until } from "../../harness/cluster/cluster.js";
-import { damagedKey, damagedValue, startDamagedCluster } from "../../harness/damaged-cluster.js";
+import { damagedKey, damagedValue, startDamagedCluster } from "../../harness/data-files/damaged-cluster.js";
 import { freePort } from "../../harness/ports.js";
-import { ProgramBeside } from "../../harness/program-beside.js";
+import { ProgramBeside } from "../../harness/programs/program-beside.js";
 import { foreignPrograms, repository } from "../../harness/repository.js";
 
 const goEtcdctl = join(foreignPrograms, "etcdctl");

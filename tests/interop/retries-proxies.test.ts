@@ -6,9 +6,9 @@ import { messageBytes } from "@etcd-ts/api";
 import { encodeResponseHeader, sizeResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import { Etcd, EtcdClient, json } from "@etcd-ts/client";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { versionOf } from "../../harness/clients/lost-responses.js";
 import { Cluster } from "../../harness/cluster/cluster.js";
-import { type ForeignProxy, startHaproxy, startNginx } from "../../harness/foreign-proxies.js";
-import { versionOf } from "../../harness/lost-responses.js";
+import { type ForeignProxy, startHaproxy, startNginx } from "../../harness/programs/foreign-proxies.js";
 
 let cluster: Cluster;
 let direct: EtcdClient;

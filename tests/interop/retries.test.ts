@@ -4,8 +4,8 @@ import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
 import { expect, onTestFinished, test } from "vitest";
+import { LostResponses, versionOf } from "../../harness/clients/lost-responses.js";
 import { Cluster, type Kind } from "../../harness/cluster/cluster.js";
-import { LostResponses, versionOf } from "../../harness/lost-responses.js";
 import { freePort } from "../../harness/ports.js";
 import { foreignPrograms } from "../../harness/repository.js";
 

@@ -5,8 +5,8 @@
 
 import { EtcdClient } from "@etcd-ts/client";
 import { afterAll, expect, test } from "vitest";
-import { ourMember, type Server, subject } from "../../harness/client-servers.js";
-import { SeededRandom } from "../../harness/random-messages.js";
+import { ourMember, type Server, subject } from "../../harness/contract/client-servers.js";
+import { SeededRandom } from "../../harness/fuzz/random-messages.js";
 
 const letters = [..."abcdefghijklmnopqrstuvwxyz"];
 const servers: Server[] = [];

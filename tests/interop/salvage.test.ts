@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster, commands } from "../../harness/cluster/cluster.js";
-import { flipBitIn } from "../../harness/damage.js";
+import { flipBitIn } from "../../harness/data-files/damage.js";
 import { Member } from "../../harness/member.js";
-import { etcdutl, runTool } from "../../harness/tools.js";
+import { etcdutl, runTool } from "../../harness/programs/tools.js";
 
 const go = (name: string) => join(import.meta.dirname, "bin", name);
 

@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { catchUp } from "../../harness/catch-up.js";
+import { catchUp } from "../../harness/cluster/catch-up.js";
 import { Cluster, stateOf } from "../../harness/cluster/cluster.js";
 import { freePort } from "../../harness/ports.js";
 

@@ -5,7 +5,7 @@ import { request } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { Authority, shown } from "../../harness/authority.js";
+import { Authority, shown } from "../../harness/certificates/authority.js";
 import { Cluster } from "../../harness/cluster/cluster.js";
 import { type CertificateFiles, Member } from "../../harness/member.js";
 import { freePort } from "../../harness/ports.js";

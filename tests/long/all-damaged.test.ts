@@ -2,7 +2,7 @@
 
 import { truncateSync } from "node:fs";
 import { afterEach, expect, test } from "vitest";
-import { databaseFile } from "../../harness/damage.js";
+import { databaseFile } from "../../harness/data-files/damage.js";
 import { Program, removeAll } from "../../harness/operate/program.js";
 
 afterEach(removeAll);

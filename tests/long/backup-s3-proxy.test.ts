@@ -12,9 +12,9 @@ import { pipeline } from "node:stream";
 import { TLSSocket } from "node:tls";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { Authority } from "../../harness/authority.js";
 import { MockS3, s3Environment } from "../../harness/backups/mock-s3.js";
 import { Subject } from "../../harness/backups/subject.js";
+import { Authority } from "../../harness/certificates/authority.js";
 import { repository } from "../../harness/repository.js";
 
 const root = mkdtempSync(join(tmpdir(), "etcd-s3-proxy-"));

@@ -10,10 +10,10 @@ import { promisify } from "node:util";
 import { EtcdClient } from "@etcd-ts/client";
 import { issueCertificate } from "@etcd-ts/server/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { shown } from "../../harness/authority.js";
+import { shown } from "../../harness/certificates/authority.js";
 import { Member } from "../../harness/member.js";
 import { freePorts } from "../../harness/ports.js";
-import { ProgramBeside } from "../../harness/program-beside.js";
+import { ProgramBeside } from "../../harness/programs/program-beside.js";
 import { repository } from "../../harness/repository.js";
 
 const directory = mkdtempSync(join(tmpdir(), "etcd-trust-"));

@@ -5,7 +5,7 @@ import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } 
 import { dirname, join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import { type Cluster, type ClusterMember, until } from "../../harness/cluster/cluster.js";
-import { databaseFile } from "../../harness/damage.js";
+import { databaseFile } from "../../harness/data-files/damage.js";
 import {
   bootAll,
   changeValue,
@@ -21,7 +21,7 @@ import {
   untilMetric,
   valueAt,
   wrongValue,
-} from "../../harness/data-states.js";
+} from "../../harness/data-files/data-states.js";
 import { freePort } from "../../harness/ports.js";
 import { repository } from "../../harness/repository.js";
 

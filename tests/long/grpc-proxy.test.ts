@@ -4,10 +4,10 @@ import { watch } from "@etcd-ts/api";
 import { compare, EtcdClient, type EtcdClientOptions, op, toText, type Watcher } from "@etcd-ts/client";
 import { GrpcChannel } from "@etcd-ts/grpc";
 import { afterEach, expect, it } from "vitest";
-import { ourServer } from "../../harness/comparison.js";
+import { ourServer } from "../../harness/checks/comparison.js";
 import { Member, splitCommand } from "../../harness/member.js";
 import { freePort } from "../../harness/ports.js";
-import { ProgramBeside } from "../../harness/program-beside.js";
+import { ProgramBeside } from "../../harness/programs/program-beside.js";
 
 /** Far more bytes than wait for a client anywhere between. */
 const putCount = 200;

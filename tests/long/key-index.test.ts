@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster, until } from "../../harness/cluster/cluster.js";
-import { etcdutl } from "../../harness/tools.js";
+import { etcdutl } from "../../harness/programs/tools.js";
 
 test("a member at its memory quota refuses growth, restarts from its checkpoint, and recovers", async () => {
   const cluster = await Cluster.start({

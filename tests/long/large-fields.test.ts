@@ -10,7 +10,13 @@ import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { WebSocket } from "ws";
-import { type LargeField, largeFields, largeRequest, type RawCall, RawClient } from "../../harness/large-fields.js";
+import {
+  type LargeField,
+  largeFields,
+  largeRequest,
+  type RawCall,
+  RawClient,
+} from "../../harness/clients/large-fields.js";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
 

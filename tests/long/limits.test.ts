@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
-import { Authority } from "../../harness/authority.js";
+import { Authority } from "../../harness/certificates/authority.js";
 import { Member } from "../../harness/member.js";
 import { freePort } from "../../harness/ports.js";
 import { repository } from "../../harness/repository.js";

@@ -7,15 +7,15 @@ import { once } from "node:events";
 import { op, toBytes } from "@etcd-ts/client";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
-import { until } from "../../harness/cluster/cluster.js";
 import {
   compactDuringReplay,
   compareRandomWatchers,
   type ProxiedMember,
   startProxiedMember,
-} from "../../harness/proxied-watches.js";
+} from "../../harness/clients/proxied-watches.js";
+import { RawWatch } from "../../harness/clients/raw-watch.js";
+import { until } from "../../harness/cluster/cluster.js";
 import { seededDraw } from "../../harness/random.js";
-import { RawWatch } from "../../harness/raw-watch.js";
 
 let behind: ProxiedMember;
 

@@ -9,7 +9,7 @@ import { connect, EtcdClient } from "@etcd-ts/client";
 import { GrpcChannel } from "@etcd-ts/grpc";
 import { afterEach, expect, test } from "vitest";
 import { commands, until } from "../../harness/cluster/cluster.js";
-import { damagedKey, damagedValue, startDamagedCluster } from "../../harness/damaged-cluster.js";
+import { damagedKey, damagedValue, startDamagedCluster } from "../../harness/data-files/damaged-cluster.js";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
 

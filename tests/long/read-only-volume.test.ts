@@ -4,7 +4,7 @@ import { chmodSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Cluster, type ClusterMember } from "../../harness/cluster/cluster.js";
-import { fingerprint, ourTool, runTool } from "../../harness/tools.js";
+import { fingerprint, ourTool, runTool } from "../../harness/programs/tools.js";
 
 const volume = mkdtempSync(`${tmpdir()}/etcd-volume-`);
 const output = mkdtempSync(`${tmpdir()}/etcd-output-`);

@@ -3,8 +3,8 @@
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { expect, test, vi } from "vitest";
-import { databaseFile } from "../../harness/damage.js";
 import { contentsOf, newLayout, startMember } from "../../harness/data-files/cluster.js";
+import { databaseFile } from "../../harness/data-files/damage.js";
 import { withDirectory } from "../../packages/server/src/storage/wal/testing/directory.js";
 
 function replace(path: string): void {

@@ -3,7 +3,7 @@
 import { readFileSync, rmSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster, until } from "../../harness/cluster/cluster.js";
-import { databaseFile } from "../../harness/damage.js";
+import { databaseFile } from "../../harness/data-files/damage.js";
 
 test("the only voter catches up a learner that is behind its last snapshot record, and is repaired from it", async () => {
   const flags = ["--snapshot-count", "10", "--snapshot-catchup-entries", "5"];

@@ -5,7 +5,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, truncateSync } from "nod
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Cluster, type ClusterMember, until } from "../../harness/cluster/cluster.js";
-import { databaseFile, flipBitIn } from "../../harness/damage.js";
+import { databaseFile, flipBitIn } from "../../harness/data-files/damage.js";
 
 const dataLoss = { code: 15, message: expect.stringContaining("corrupt cluster") };
 const value = new Uint8Array(createHash("sha512").update("victim").digest());

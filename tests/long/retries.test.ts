@@ -5,11 +5,11 @@ import { connect, createServer } from "node:net";
 import { promisify } from "node:util";
 import { compare, Etcd, EtcdClient, json, op, toText } from "@etcd-ts/client";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { LostResponses, versionOf } from "../../harness/clients/lost-responses.js";
 import { Cluster } from "../../harness/cluster/cluster.js";
-import { LostResponses, versionOf } from "../../harness/lost-responses.js";
 import { freePort } from "../../harness/ports.js";
-import { ProgramBeside } from "../../harness/program-beside.js";
-import { ourTool } from "../../harness/tools.js";
+import { ProgramBeside } from "../../harness/programs/program-beside.js";
+import { ourTool } from "../../harness/programs/tools.js";
 
 let cluster: Cluster;
 let direct: EtcdClient;

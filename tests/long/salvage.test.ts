@@ -7,9 +7,9 @@ import { dirname, join } from "node:path";
 import { createNodeEnv } from "@etcd-ts/server/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster, until } from "../../harness/cluster/cluster.js";
-import { databaseFile, flipBitIn } from "../../harness/damage.js";
-import { unpackData } from "../../harness/kept-data.js";
-import { etcdutl, flipBitsAt, ourTool, runTool, startFromSnapshot } from "../../harness/tools.js";
+import { databaseFile, flipBitIn } from "../../harness/data-files/damage.js";
+import { unpackData } from "../../harness/data-files/kept-data.js";
+import { etcdutl, flipBitsAt, ourTool, runTool, startFromSnapshot } from "../../harness/programs/tools.js";
 
 function scratch(): string {
   const directory = mkdtempSync(`${tmpdir()}/etcd-salvage-`);

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { catchUp, cutsItsLog, write } from "../../harness/catch-up.js";
+import { catchUp, cutsItsLog, write } from "../../harness/cluster/catch-up.js";
 import { Cluster, type ClusterMember, until } from "../../harness/cluster/cluster.js";
 
 test("a member that was away too long is caught up by a snapshot", () => catchUp(["ours", "ours", "ours"], 2));

@@ -3,8 +3,8 @@
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
+import { ourServer } from "../../harness/checks/comparison.js";
 import { Cluster } from "../../harness/cluster/cluster.js";
-import { ourServer } from "../../harness/comparison.js";
 import { splitCommand } from "../../harness/member.js";
 
 test("a member that exceeds its quota with the writes of another logs that it raises the alarm", async () => {

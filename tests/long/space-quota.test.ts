@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { ourServer } from "../../harness/comparison.js";
+import { ourServer } from "../../harness/checks/comparison.js";
 import { Member, splitCommand } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
 

@@ -2,7 +2,7 @@
 
 import { afterEach, expect, test } from "vitest";
 import { Program, removeAll } from "../../harness/operate/program.js";
-import { etcdutl } from "../../harness/tools.js";
+import { etcdutl } from "../../harness/programs/tools.js";
 
 afterEach(removeAll);
 

@@ -6,8 +6,8 @@ import { EtcdClient } from "@etcd-ts/client";
 import { expect, onTestFinished, test } from "vitest";
 import { Member } from "../../harness/member.js";
 import { freePort } from "../../harness/ports.js";
+import { ourTool, runTool } from "../../harness/programs/tools.js";
 import { repository } from "../../harness/repository.js";
-import { ourTool, runTool } from "../../harness/tools.js";
 
 /** Each runs a command so that `parent/wal` leads to `device`. */
 const inNamespace = (script) => (root) => ["unshare", "--mount", "sh", "-c", `${script} && exec "$@"`, root];

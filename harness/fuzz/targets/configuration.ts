@@ -2,8 +2,8 @@
 
 import { flagNames, flagTable, loadConfig, readConfigFile, revokedSerials } from "@etcd-ts/server/internal";
 import { parseInitialCluster, parseUrl } from "@etcd-ts/store";
-import { der, derInteger, derName, derTag, derTime, ecdsaWithSha512 } from "../../der.js";
-import type { SeededRandom } from "../../random-messages.js";
+import { der, derInteger, derName, derTag, derTime, ecdsaWithSha512 } from "../../certificates/der.js";
+import type { SeededRandom } from "../random-messages.js";
 import { expectRefusal, type FuzzTarget } from "../target.js";
 
 const texts: Readonly<Record<string, readonly string[]>> = {

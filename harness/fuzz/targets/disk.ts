@@ -18,9 +18,9 @@ import {
   writeImage,
 } from "@etcd-ts/server/internal";
 import { bucketNames, encodeRevisionKey, RestoringIndex, runToEnd } from "@etcd-ts/store";
-import type { SeededRandom } from "../../random-messages.js";
 import { MemoryDisk } from "../../wal/memory-disk.js";
 import { directory, type Sample, walEnv, writeSample } from "../../wal/wal-sample.js";
+import type { SeededRandom } from "../random-messages.js";
 import type { FuzzTarget } from "../target.js";
 
 const segmentSizeBytes = 2000;

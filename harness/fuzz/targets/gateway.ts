@@ -3,7 +3,7 @@
 import { type AnyMethod, methodsByHttpPath, toJson } from "@etcd-ts/api";
 import type { HttpBodyReceiver, HttpExchange, MethodHandler, ServerCall } from "@etcd-ts/grpc";
 import { createGateway, createNodeEnv } from "@etcd-ts/server/internal";
-import { codecOf, randomMessage } from "../../random-messages.js";
+import { codecOf, randomMessage } from "../random-messages.js";
 import { type FuzzTarget, inChunks, latin1 } from "../target.js";
 
 const requestBytesMax = 2 * 1024 * 1024;

@@ -19,7 +19,7 @@ import {
   TimerWheel,
 } from "@etcd-ts/grpc/internal";
 import { Flag, FrameType, preface } from "../../generator/frames.js";
-import type { SeededRandom } from "../../random-messages.js";
+import type { SeededRandom } from "../random-messages.js";
 import { type FuzzTarget, inChunks, latin1 } from "../target.js";
 
 type Pairs = readonly (readonly [name: string, value: string])[];

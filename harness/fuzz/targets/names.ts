@@ -16,9 +16,9 @@ import {
   parseResolvConf,
   recordType,
 } from "@etcd-ts/grpc/internal";
-import { certificateLayouts, refusedLayouts } from "../../certificate-layouts.js";
-import { der, derTag } from "../../der.js";
-import type { SeededRandom } from "../../random-messages.js";
+import { certificateLayouts, refusedLayouts } from "../../certificates/certificate-layouts.js";
+import { der, derTag } from "../../certificates/der.js";
+import type { SeededRandom } from "../random-messages.js";
 import { type FuzzTarget, latin1 } from "../target.js";
 
 const queryId = 7;

@@ -3,7 +3,7 @@
 import { isDecodeError } from "@etcd-ts/api";
 import { AppendStreamDecoder, MessageStreamDecoder, StreamFormatError } from "@etcd-ts/server/internal";
 import { JsonSyntaxError, memberFromJson, parseExact, stringifyMember } from "@etcd-ts/store";
-import { codecOf, encodeAlone, randomMessage, type SeededRandom } from "../../random-messages.js";
+import { codecOf, encodeAlone, randomMessage, type SeededRandom } from "../random-messages.js";
 import { expectRefusal, type FuzzTarget, inChunks } from "../target.js";
 
 function isRefusal(error: unknown): boolean {

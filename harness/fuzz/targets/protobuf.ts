@@ -2,7 +2,7 @@
 
 import { InternalRequestSpan, isDecodeError, scanInternalRequest, toJson } from "@etcd-ts/api";
 import { faultOfRequest } from "@etcd-ts/store";
-import { codecOf, encodeAlone, randomMessage, typeNames } from "../../random-messages.js";
+import { codecOf, encodeAlone, randomMessage, typeNames } from "../random-messages.js";
 import { expectRefusal, type FuzzTarget } from "../target.js";
 
 const codecs = typeNames.map(codecOf);

@@ -3,7 +3,7 @@
 import { createHmac } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createNodeEnv, JwtTokens, SimpleTokens } from "@etcd-ts/server/internal";
-import type { SeededRandom } from "../../random-messages.js";
+import type { SeededRandom } from "../random-messages.js";
 import type { FuzzTarget } from "../target.js";
 
 /** Any file serves as a secret. */

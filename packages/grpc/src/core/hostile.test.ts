@@ -2,7 +2,7 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { describe, expect, it } from "vitest";
-import { workOf } from "../../../../harness/work-counter.js";
+import { workOf } from "../../../../harness/measurement/work-counter.js";
 import type { MethodHandler, ServerCall, ServiceTable, StreamReceiver } from "../call.js";
 import {
   block,

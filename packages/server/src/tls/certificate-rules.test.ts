@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { derRevocationList as list } from "../../../../harness/der.js";
+import { derRevocationList as list } from "../../../../harness/certificates/der.js";
 import { disallowed, misplaced, revoked, type ShownCertificate } from "./certificate-rules.js";
 import { parseRevocationList } from "./revocation-list.js";
 

@@ -1,4 +1,4 @@
-/** Runs the unit test that a bug names, with the bug in the sources. harness/replaced-source.ts puts it there. */
+/** Runs the unit test that a bug names, with the bug in the sources. harness/vitest/replaced-source.ts puts it there. */
 
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";

@@ -6,7 +6,7 @@
 import type { RequestOpInit } from "@etcd-ts/api/etcdserverpb";
 import { createTxnRequest } from "@etcd-ts/api/etcdserverpb";
 import { expect, test } from "vitest";
-import { workOf } from "../../../../harness/work-counter.js";
+import { workOf } from "../../../../harness/measurement/work-counter.js";
 import { bytes, StoreFixture } from "../testing/store-fixture.js";
 import { checkTxn } from "./check-request.js";
 

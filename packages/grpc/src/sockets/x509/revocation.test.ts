@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { numberedLayouts } from "../../../../../harness/certificate-layouts.js";
+import { numberedLayouts } from "../../../../../harness/certificates/certificate-layouts.js";
 import { revokedSerial } from "./revocation.js";
 import { TrustStore } from "./trust.js";
 

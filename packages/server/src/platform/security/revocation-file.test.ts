@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { derRevocationList } from "../../../../../harness/der.js";
+import { derRevocationList } from "../../../../../harness/certificates/der.js";
 import { RevocationFile } from "./revocation-file.js";
 
 test("a revocation list is parsed once for each change, which applies at once", () => {

@@ -4,8 +4,8 @@ import { execFile } from "node:child_process";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import type { Member } from "./member.js";
-import { foreignPrograms, repository } from "./repository.js";
+import type { Member } from "../member.js";
+import { foreignPrograms, repository } from "../repository.js";
 
 /** The command line of one of the subject's programs. */
 export function subjectCommand(program: "etcd" | "etcdutl" | "etcdctl"): readonly [string, ...string[]] {

@@ -3,7 +3,7 @@
 import { watch } from "@etcd-ts/api";
 import type { WatchCreateRequestInit, WatchRequestInit, WatchResponse } from "@etcd-ts/api/etcdserverpb";
 import { GrpcChannel } from "@etcd-ts/grpc";
-import { until } from "./cluster/cluster.js";
+import { until } from "../cluster/cluster.js";
 
 export class RawWatch {
   readonly responses: (WatchResponse & { readonly sizeBytes: number })[] = [];

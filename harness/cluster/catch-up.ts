@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { expect } from "vitest";
-import { Cluster, type ClusterMember, type Kind } from "./cluster/cluster.js";
+import { Cluster, type ClusterMember, type Kind } from "./cluster.js";
 
 /** And says so. */
 export const cutsItsLog: readonly string[] = [

@@ -5,8 +5,8 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "./ports.js";
-import { foreignPrograms } from "./repository.js";
+import { freePort } from "../ports.js";
+import { foreignPrograms } from "../repository.js";
 
 export interface ForeignProxy {
   /** It may not be listening yet. */

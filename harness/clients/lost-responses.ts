@@ -1,8 +1,8 @@
 /** A client whose connection is reset after its write was applied and before the response has reached it. */
 
 import type { EtcdClient } from "@etcd-ts/client";
-import { until } from "./cluster/cluster.js";
-import { CuttableProxy } from "./proxy.js";
+import { until } from "../cluster/cluster.js";
+import { CuttableProxy } from "../network/proxy.js";
 
 export class LostResponses {
   readonly #proxy: CuttableProxy;

@@ -9,11 +9,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { Authority } from "./authority.js";
-import { Member } from "./member.js";
+import { Authority } from "../certificates/authority.js";
+import { Member } from "../member.js";
+import { ProgramBeside } from "../programs/program-beside.js";
+import { repository } from "../repository.js";
 import type { MockDns } from "./mock-dns.js";
-import { ProgramBeside } from "./program-beside.js";
-import { repository } from "./repository.js";
 
 interface World {
   readonly dns: MockDns;

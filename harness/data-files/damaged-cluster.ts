@@ -5,11 +5,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
-import { Authority } from "./authority.js";
-import { commands, type Kind } from "./cluster/cluster.js";
+import { Authority } from "../certificates/authority.js";
+import { commands, type Kind } from "../cluster/cluster.js";
+import { type CertificateFiles, Member } from "../member.js";
+import { freePort } from "../ports.js";
 import { flipBitIn } from "./damage.js";
-import { type CertificateFiles, Member } from "./member.js";
-import { freePort } from "./ports.js";
 
 export interface DamagedCluster {
   readonly members: readonly [Member, Member, Member];

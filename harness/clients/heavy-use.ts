@@ -3,7 +3,7 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { foreignPrograms, repository } from "./repository.js";
+import { foreignPrograms, repository } from "../repository.js";
 
 const run = promisify(execFile);
 const program = join(foreignPrograms, "heavyuse");

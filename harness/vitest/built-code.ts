@@ -25,6 +25,6 @@ export const builtCode: Plugin = {
 
 /** The project's global setup: a test run never meets a stale build. */
 export function setup(): void {
-  const root = join(import.meta.dirname, "..");
+  const root = join(import.meta.dirname, "../..");
   execFileSync(process.execPath, ["node_modules/typescript/bin/tsc", "-b"], { cwd: root, stdio: "inherit" });
 }

@@ -4,9 +4,9 @@ import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Cluster } from "./cluster/cluster.js";
-import { databaseFile } from "./damage.js";
-import { freePort } from "./ports.js";
+import { Cluster } from "../cluster/cluster.js";
+import { databaseFile } from "../data-files/damage.js";
+import { freePort } from "../ports.js";
 
 export interface ToolResult {
   readonly status: number | null;
@@ -15,7 +15,7 @@ export interface ToolResult {
 }
 
 export function ourTool(name: "etcdutl" | "etcdctl"): readonly string[] {
-  return [process.execPath, join(import.meta.dirname, "../bin", name)];
+  return [process.execPath, join(import.meta.dirname, "../../bin", name)];
 }
 
 export function runTool([program = "", ...args]: readonly string[]): ToolResult {

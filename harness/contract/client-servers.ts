@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { startEtcd } from "@etcd-ts/server";
-import { freePort } from "./ports.js";
-import { foreignPrograms } from "./repository.js";
+import { freePort } from "../ports.js";
+import { foreignPrograms } from "../repository.js";
 
 export interface Server {
   readonly endpoint: string;

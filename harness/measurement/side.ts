@@ -1,11 +1,11 @@
 /** One of the two servers under load, with what the loads have put into it. */
 
-import { type LoopResult, runClosedLoop } from "./generator/closed-loop.js";
-import type { ServerAddress } from "./generator/connection.js";
-import { benchmarkKeys, type KeySpace } from "./generator/key-space.js";
-import { type KvLoad, PutWork, Steps } from "./generator/kv-work.js";
-import { Revisions } from "./generator/revisions.js";
-import { Member } from "./member.js";
+import { type LoopResult, runClosedLoop } from "../generator/closed-loop.js";
+import type { ServerAddress } from "../generator/connection.js";
+import { benchmarkKeys, type KeySpace } from "../generator/key-space.js";
+import { type KvLoad, PutWork, Steps } from "../generator/kv-work.js";
+import { Revisions } from "../generator/revisions.js";
+import { Member } from "../member.js";
 import { Trio } from "./trio.js";
 
 /** Where a load is sent: a member or the null server. */

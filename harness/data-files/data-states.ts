@@ -3,7 +3,7 @@
 import { readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { BufferedBackend, createNodeEnv, Defragmentation, LiveDatabase } from "@etcd-ts/server/internal";
-import { Cluster, type ClusterMember, until } from "./cluster/cluster.js";
+import { Cluster, type ClusterMember, until } from "../cluster/cluster.js";
 import { databaseFile } from "./damage.js";
 
 export const [rightValue, wrongValue] = ["balance=100", "balance=101"] as const;

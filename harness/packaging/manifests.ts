@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { repository } from "./repository.js";
+import { repository } from "../repository.js";
 
 export interface Manifest {
   readonly private?: boolean;

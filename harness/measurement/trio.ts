@@ -1,7 +1,7 @@
 /** Three members on this machine, measured as one server: loads go to the leader, costs are those of all. */
 
-import { Member, type MemberOptions } from "./member.js";
-import { freePort } from "./ports.js";
+import { Member, type MemberOptions } from "../member.js";
+import { freePort } from "../ports.js";
 
 export type TrioOptions = Omit<MemberOptions, "clientPort">;
 

@@ -7,10 +7,10 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect, createServer, type SecureVersion, type Server } from "node:tls";
+import { Member } from "../member.js";
+import { freePort } from "../ports.js";
 import { Authority } from "./authority.js";
 import type { Layout } from "./certificate-layouts.js";
-import { Member } from "./member.js";
-import { freePort } from "./ports.js";
 
 /** Lets the tests' own end of a connection present certificates that OpenSSL finds too weak. */
 const ciphers = "DEFAULT@SECLEVEL=0";

@@ -3,8 +3,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type IssuedCertificate, issueCertificate } from "@etcd-ts/server/internal";
+import type { CertificateFiles } from "../member.js";
 import { der, derInteger, derName, derSigned, derTag, derTime, ecdsaWithSha512 } from "./der.js";
-import type { CertificateFiles } from "./member.js";
 
 const dayMs = 24 * 60 * 60 * 1000;
 

@@ -2,7 +2,7 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { repository } from "./repository.js";
+import { repository } from "../repository.js";
 
 /** `Lease.grant`: public methods of all exported classes, static ones too. */
 function declaredMethods(declarations: string): string[] {

@@ -1,7 +1,7 @@
 /** What the programs that compare our member with Go etcd share. */
 
 import { join } from "node:path";
-import { repository } from "./repository.js";
+import { repository } from "../repository.js";
 
 export interface Totals {
   readonly passed: number;

@@ -4,7 +4,7 @@ import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import { createServer, type Server } from "node:net";
 import { addressBytes } from "@etcd-ts/grpc/internal";
-import { freePort } from "./ports.js";
+import { freePort } from "../ports.js";
 
 export interface MockName {
   readonly addresses?: readonly string[];

@@ -8,11 +8,11 @@ import { deepStrictEqual, ok } from "node:assert";
 import type { WatchCreateRequestInit } from "@etcd-ts/api/etcdserverpb";
 import type { KeyValue } from "@etcd-ts/api/mvccpb";
 import { EtcdClient, op, toBytes, toText } from "@etcd-ts/client";
-import { commands, type Kind } from "./cluster/cluster.js";
-import { Member } from "./member.js";
-import { freePort } from "./ports.js";
-import { ProgramBeside } from "./program-beside.js";
-import { seededDraw } from "./random.js";
+import { commands, type Kind } from "../cluster/cluster.js";
+import { Member } from "../member.js";
+import { freePort } from "../ports.js";
+import { ProgramBeside } from "../programs/program-beside.js";
+import { seededDraw } from "../random.js";
 import { RawWatch } from "./raw-watch.js";
 
 export interface ProxiedMember {

@@ -4,7 +4,7 @@ import { strictEqual } from "node:assert";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { repository } from "./repository.js";
+import { repository } from "../repository.js";
 
 /** Nobody answers there: our packages must find each other among the packed ones, not in a registry. */
 const noRegistry = "@etcd-ts:registry=http://127.0.0.1:9/";

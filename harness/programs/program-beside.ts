@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { repository } from "./repository.js";
+import { repository } from "../repository.js";
 
 export class ProgramBeside {
   readonly #child: ChildProcess;

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect } from "vitest";
 import { cutsItsLog, write } from "./catch-up.js";
-import { Cluster, type Kind } from "./cluster/cluster.js";
+import { Cluster, type Kind } from "./cluster.js";
 
 /** The leader has restarted since, so it knows of those entries only what is on its disk. */
 export async function catchUpFromWal(followerKind: Kind): Promise<void> {
