@@ -1,4 +1,4 @@
-/** Real processes on old copies, clones and empty volumes. packages/sim/src/identity.slow.test.ts has many more cases. */
+/** Real processes on old copies, clones and empty volumes. packages/sim/src/long/identity.test.ts has many more cases. */
 
 import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

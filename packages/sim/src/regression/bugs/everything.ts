@@ -154,7 +154,7 @@ export const everythingBugs: readonly Bug[] = [
     file: "backup/src/candidates.ts",
     find: "latestFirst.slice(0, latestFirst.indexOf(latest))",
     replace: "latestFirst.filter(isEmpty)",
-    unitTest: "../tests/e2e/backup-rules.test.ts",
+    unitTest: "../tests/long/backup-rules.test.ts",
     replay: undefined,
   },
   {

@@ -1,0 +1,73 @@
+import { expect, it, vi } from "vitest";
+import { connect, Etcd, EtcdClient, json, singleConnection } from "../index.js";
+
+/** The warnings of a program that makes the call twice. Every request fails, which shows that its arguments were accepted. */
+async function warningsOf(call) {
+  const transport = singleConnection({
+    open(_path, _options, receiver) {
+      return { sendLast: () => queueMicrotask(() => receiver.onEnd({ code: 3, message: "sent" })), cancel() {} };
+    },
+  });
+  await using etcd = new Etcd(new EtcdClient({ transport }));
+  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  for (const _ of [1, 2]) {
+    const result = call({ etcd, keys: etcd.keyspace("k/"), connect, json });
+    if (result instanceof Promise) await expect(result).rejects.toThrow("sent");
+  }
+  return warn.mock.calls.map(([message]) => message);
+}
+
+// These come first, because a process gets each warning only once.
+it.each([
+  ({ keys }) => keys.put("a", "v", { EX: 5, ttl: 5, NX: true, ifRevision: 0 }),
+  ({ keys }) => keys.put("a", "v", { EX: 0, NX: false, expireIn: null, requestId: 1 }),
+  ({ keys }) => keys.op.put("a", "v", { EX: 5, ttl: 5 }),
+  ({ keys }) => keys.put("a", "v", { expireIn: 5, lease: 5n }),
+  ({ keys }) => keys.list({ startKeys: 1, cursor: "a", entries: [] }).next(),
+  ({ keys }) => Promise.all([{}].map(keys.count, keys)),
+  ({ etcd }) => etcd.lock("l", { ttlMs: 5000, ttl: 5 }),
+  ({ etcd, keys }) => etcd.commit({ if: [keys.compare.absent("a"), { key: Uint8Array.of(1) }], checks: [1] }),
+  ({ etcd, keys }) => etcd.commit({ if: [{ ...keys.compare.revision("a", 5), revision: 5 }] }),
+  ({ etcd }) => etcd.commit({}, { when: new Date(), check: true }),
+  ({ connect }) => connect("127.0.0.1:1", { endpoints: ["127.0.0.1:1"], keyPrefix: "a/", namespace: "a/" }),
+])("a call that loses nothing gets no warning: %s", async (call) => {
+  expect(await warningsOf(call)).toEqual([]);
+});
+
+it.each([
+  [/^put ignores the option "expireIn"; use "ttl", in seconds$/, ({ keys }) => keys.put("a", "v", { expireIn: 5000 })],
+  [/"EX".*"ttl"/, ({ keys }) => keys.put("a", "v", { EX: 5 })],
+  [/"expiration".*"ttl"/, ({ keys }) => keys.update("a", () => "v", { expiration: { type: "EX", value: 5 } })],
+  [/"PX".*"ttl"/, ({ keys }) => keys.op.put("a", "v", { PX: 5 })],
+  [/^commit .*"expireIn".*op.put/, ({ etcd, keys }) => etcd.commit({ then: [keys.op.put("a", "v")] }, { expireIn: 5 })],
+  [/"EXAT".*grant a lease/, ({ etcd }) => etcd.client.kv.put("a", "v", { EXAT: 5 })],
+  [/"expireIn".*each write/, ({ etcd, json }) => etcd.keyspace("k/", json(), { expireIn: 5 })],
+  [/"NX".*"ifRevision: 0"/, ({ keys }) => keys.put("a", "v", { NX: true })],
+  [/"NX".*compare.absent/, ({ keys }) => keys.op.put("a", "v", { NX: true })],
+  [/"XX".*compare.exists/, ({ keys }) => keys.put("a", "v", { XX: true, ttl: 5 })],
+  [/"cas".*"ifRevision"/, ({ keys }) => keys.put("a", "v", { cas: 0 })],
+  [/"previousSeq".*"ifRevision"/, ({ keys }) => keys.delete("a", { previousSeq: 7 })],
+  [/not its revision.*compare.revision/, ({ etcd }) => etcd.commit({ if: [{ key: "a", value: "v", revision: 5 }] })],
+  [/not its modRevision/, ({ etcd }) => etcd.client.kv.txn({ compare: [{ key: Uint8Array.of(1), modRevision: 5 }] })],
+  [/not its versionstamp/, ({ etcd }) => etcd.commit({ if: [{ key: "a", versionstamp: null }] })],
+  [/"check".*"if"/, ({ etcd, keys }) => etcd.commit({ check: [keys.compare.absent("a")], then: [] })],
+  [/"when".*"if"/, ({ etcd, keys }) => etcd.commit({ when: [keys.compare.absent("a")], then: [] })],
+  [/"pageSize".*"limit"/, ({ keys }) => keys.page({ pageSize: 20 })],
+  [/"page".*"cursor"/, ({ keys }) => keys.page({ page: 2 })],
+  [/^lock .*"ttlMs".*"ttl", in seconds/, ({ etcd }) => etcd.lock("l", { ttlMs: 5000 })],
+  [/^lease .*"ttlMs"/, ({ etcd }) => etcd.lease({ ttlMs: 5000 })],
+  [/^announce .*"lease".*of its own/, ({ etcd }) => etcd.announce("a", "v", { lease: 5n })],
+  [/"ifAvailable".*tryLock/, ({ etcd }) => etcd.lock("l", { ifAvailable: true })],
+  [/"start".*"startKey"/, ({ keys }) => keys.list({ start: "a" }).next()],
+  [/"cursor".*page/, ({ keys }) => keys.list({ cursor: "a" }).next()],
+  [/"offset".*"cursor"/, ({ keys }) => keys.page({ offset: 20 })],
+  [/^list .*second argument/, ({ keys }) => keys.list({ prefix: "a" }, { limit: 1 }).next()],
+  [/^count .*second argument/, ({ keys }) => keys.count(undefined, { prefix: "a" })],
+  [/"keyPrefix".*"namespace"/, ({ connect }) => connect("127.0.0.1:1", { keyPrefix: "a/" })],
+  [/^(?!.*secret).*"auth".*credentials/, ({ connect }) => connect("127.0.0.1:1", { auth: { password: "secret" } })],
+  [/"hosts".*connect\(endpoints, options\)/, ({ connect }) => connect(undefined, { hosts: "127.0.0.1:1" })],
+  [/array as its second/, ({ connect }) => connect("127.0.0.1:1", ["127.0.0.1:2"])],
+  [/third argument/, ({ connect }) => connect("127.0.0.1:1", undefined, { namespace: "a/" })],
+])("a call goes on with one warning: %s", async (warning, call) => {
+  expect(await warningsOf(call)).toEqual([expect.stringMatching(warning)]);
+});

@@ -1,0 +1,44 @@
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { probeEndpoint } from "../endpoint-probe.js";
+import { surveyCluster } from "../survey.js";
+
+vi.mock("../endpoint-probe.js", () => ({ probeEndpoint: vi.fn() }));
+vi.mock("node:timers/promises", () => ({ setTimeout: async (ms) => vi.advanceTimersByTime(ms) }));
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+const waiting = { backup: { kind: "continuous", lagSeconds: 0, obstacle: { kind: "waiting", history: "35b8f4e8" } } };
+
+/** Surveys one member, whose view has the fields that `next` gives each time. Returns the view that is reported. */
+async function reportedView(next) {
+  const view = { id: "1", leader: "1", connected: [], term: 2, committedIndex: 5, appliedIndex: 5 };
+  probeEndpoint.mockImplementation(async (endpoint) => ({ endpoint, view: { ...view, ...next() } }));
+  const { state } = await surveyCluster({ endpoints: ["m1"] }, () => {});
+  return state.members[0].probe.view;
+}
+
+test("slow probes count towards the 30 seconds that doctor waits for a backup history", async () => {
+  const startedAt = performance.now();
+  const view = await reportedView(() => {
+    vi.advanceTimersByTime(5000);
+    return waiting;
+  });
+  expect(view).toMatchObject(waiting);
+  expect(performance.now() - startedAt).toBe(5000 + 30_000);
+});
+
+test("an election during that wait is not reported as a missing leader", async () => {
+  const views = [waiting, { leader: "0" }, waiting, {}];
+  expect(await reportedView(() => views.shift())).toMatchObject({ leader: "1", backup: undefined });
+});
+
+test("the lag of that wait is not reported before the next shipment has ended it", async () => {
+  const lagging = (lagSeconds) => ({ backup: { kind: "continuous", lagSeconds } });
+  const views = [waiting, lagging(21), lagging(0)];
+  expect(await reportedView(() => views.shift())).toMatchObject(lagging(0));
+});
+
+test("a severe finding ends that wait at once", async () => {
+  const views = [waiting, { leader: "0" }, { leader: "0" }, {}];
+  expect(await reportedView(() => views.shift())).toMatchObject({ leader: "0" });
+});

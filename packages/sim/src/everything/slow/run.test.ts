@@ -1,0 +1,43 @@
+/** A sample of `npm run sim -- --everything`. */
+
+import { expect, test } from "vitest";
+import { drawOptions, type Overrides } from "../../options.js";
+import { simulate } from "../../simulation.js";
+
+const features = ["backup", "encryption", "maintenance", "sdk"] as const;
+const all: Overrides = { everything: true, features, users: true, members: 3, clients: 2, heartbeatMs: 200 };
+
+test("a cluster with every feature keeps its promises through power losses and a restore", async () => {
+  const incidents = ["damage", "restore"] as const;
+  const options = drawOptions(1, { ...all, join: "domain", seconds: 15, faults: ["power-loss"], incidents });
+  const { violation, counts } = await simulate(options);
+  expect(violation).toBeUndefined();
+
+  expect(counts!.clusters).toBeGreaterThan(1);
+  expect(Math.min(counts!.grants, counts!.restores)).toBeGreaterThan(3);
+});
+
+test("the steps that doctor prints bring back a lost quorum", async () => {
+  const options = drawOptions(1, {
+    ...all,
+    features: [],
+    join: "urls",
+    seconds: 8,
+    faults: [],
+    incidents: ["lose-quorum"],
+  });
+  expect(await simulate(options)).toMatchObject({ violation: undefined, counts: { clusters: 2, remedies: 1 } });
+});
+
+test("the same seed is the same run", async () => {
+  const options = drawOptions(2, {
+    ...all,
+    features: ["backup"],
+    members: 1,
+    seconds: 5,
+    incidents: ["manual-backup"],
+  });
+  const [first, second] = [await simulate(options), await simulate(options)];
+  expect(first.counts!.restores).toBeGreaterThan(0);
+  expect(second).toEqual(first);
+});
