@@ -69,6 +69,11 @@ export function sizeOfPieces(pieces: readonly Uint8Array[]): number {
 /** Receives unexpected exceptions. Each has ended one call or one connection, and should be logged. */
 export type OnError = (error: unknown) => void;
 
+/** Takes back memory that the transport has finished with. */
+export interface BufferOwner {
+  give(bytes: Uint8Array): void;
+}
+
 /**
  * One call, as its handler sees it. All methods may be called at any time, in any order, and do nothing once the call
  * has ended.
@@ -105,9 +110,11 @@ export interface ServerCall {
   respond(sizeBytes: number, write: MessageWriter): void;
   /**
    * Like `respond`, for a large message that consists of these consecutive pieces. The transport takes ownership of
-   * them and does not copy them until they are sent.
+   * them and does not copy them until they are sent. It may then give each to `owner`.
    */
-  respondPieces(pieces: readonly Uint8Array[]): void;
+  respondPieces(pieces: readonly Uint8Array[], owner?: BufferOwner): void;
+  /** @internal Returns the request's bytes as the handler's own. They are copied only if their memory is shared. */
+  keep?(request: Uint8Array): Uint8Array;
   /** Ends the call with a status. */
   end(status: Status): void;
   /** Bytes accepted by `send` and not yet handed to the socket. */

@@ -1,5 +1,6 @@
 /** Parts of the transport for the repository's other packages, tools and tests. Not promised to users. */
 
+export type { BufferOwner } from "./call.js";
 export { ByteBudget } from "./core/byte-budget.js";
 export { ClientConnection } from "./core/client-connection.js";
 export { grpcServices } from "./core/grpc-request.js";

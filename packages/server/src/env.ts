@@ -265,8 +265,13 @@ export interface ServedRequest {
   openBody(status: number, headers: Readonly<Record<string, string>>, silenceMsMax?: number): ServedBody;
 }
 
+/** Writes at least one byte at `offset`, and returns the offset after the last. */
+export type Encode = (target: Uint8Array, offset: number) => number;
+
 export interface ServedBody {
   write(bytes: Uint8Array): boolean;
+  /** @internal As `write`, but the body provides the memory. `encode` is called once, before this returns. */
+  writeEncoded?: ((sizeBytesMax: number, encode: Encode) => boolean) | undefined;
   onDrain(callback: () => void): void;
   onClose(callback: () => void): void;
   end(): void;

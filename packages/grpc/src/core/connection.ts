@@ -3,6 +3,7 @@
  * protocol's rules and limits, and hands header blocks and data to the sinks of its streams; the role interprets them.
  * Source: RFC 9113.
  */
+import type { BufferOwner } from "../call.js";
 import { assert } from "./assert.js";
 import { ConnectionFrames } from "./connection-frames.js";
 import { ConnectionTimeouts } from "./connection-timeouts.js";
@@ -271,8 +272,8 @@ export class Http2Connection {
   }
 
   /** Queues data without a copy. The connection takes ownership of the bytes. */
-  give(stream: Http2Stream, bytes: Uint8Array): void {
-    this.#scheduler.give(stream, bytes);
+  give(stream: Http2Stream, bytes: Uint8Array, owner?: BufferOwner): void {
+    this.#scheduler.give(stream, bytes, owner);
   }
 
   /** As `reserveData`, for the last data of the stream: END_STREAM goes with them. */

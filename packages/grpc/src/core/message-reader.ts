@@ -165,7 +165,7 @@ export class MessageReader {
       }
       const grown = new Uint8Array(this.#capacity(heldBytes + size, bytes, start, end));
       if (this.#held !== undefined) grown.set(this.#held.subarray(this.#heldStart, this.#heldEnd));
-      this.#overflow?.copyTo(grown, this.#heldEnd - this.#heldStart);
+      this.#overflow?.moveTo(grown, this.#heldEnd - this.#heldStart);
       this.#overflow = undefined;
       this.#held = grown;
       this.#heldStart = 0;

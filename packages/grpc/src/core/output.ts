@@ -2,6 +2,7 @@
  * The bytes a connection wants to send: a list of pooled chunks. Frames are written in place, contiguous within a
  * chunk; full chunks go to the socket as they are.
  */
+import type { BufferOwner } from "../call.js";
 import { assert } from "./assert.js";
 import { noBytes } from "./protocol.js";
 
@@ -18,6 +19,8 @@ const freeSegmentBytesMax = 32 << 20;
 
 /** Free memory, shared by all connections of a server or client: chunks of output, and segments of unsent messages. */
 export class ChunkPool {
+  /** @internal */
+  readonly segmentOwner: BufferOwner = { give: (segment) => this.releaseSegment(segment) };
   readonly #allocate: Allocate;
   readonly #free: Uint8Array[] = [];
   readonly #freeMax: number;

@@ -3,6 +3,7 @@
  * holds enough, and streams are served round-robin, one frame each. A message that fits everywhere goes straight into
  * the output.
  */
+import type { BufferOwner } from "../call.js";
 import { assert } from "./assert.js";
 import { dynamicTableOff } from "./hpack-encoder.js";
 import type { ConnectionLimits } from "./limits.js";
@@ -147,9 +148,9 @@ export class SendScheduler {
   }
 
   /** Queues a stream's data and takes ownership of the bytes, which are not copied until they are sent. */
-  give(stream: Http2Stream, bytes: Uint8Array): void {
+  give(stream: Http2Stream, bytes: Uint8Array, owner?: BufferOwner): void {
     assert(!stream.localEnding, "data come before the end");
-    this.#push(stream, { bytes, isPooled: false, start: 0, end: bytes.length });
+    this.#push(stream, { bytes, owner, start: 0, end: bytes.length });
     this.#queued(stream, bytes.length);
     this.#owner.onOutput();
   }
@@ -353,7 +354,7 @@ export class SendScheduler {
       // A client with many streams may leave a small response unread on each, so a segment's size follows the stream's
       // backlog.
       const bytes = this.#pool.acquireSegment(Math.max(size, Math.min(stream.unsentBytes, segmentBytesUsual)));
-      segment = { bytes, isPooled: true, start: 0, end: 0 };
+      segment = { bytes, owner: this.#pool.segmentOwner, start: 0, end: 0 };
       this.#push(stream, segment);
     }
     const at = segment.end;
@@ -451,9 +452,7 @@ export class SendScheduler {
 
   /** Drops the first segments of a stream. */
   #releaseSegments(stream: Http2Stream, count: number): void {
-    for (const { bytes, isPooled } of stream.segments.splice(0, count)) {
-      if (isPooled) this.#pool.releaseSegment(bytes);
-    }
+    for (const { bytes, owner } of stream.segments.splice(0, count)) owner?.give(bytes);
   }
 
   #writeEmptyEnd(stream: Http2Stream): void {

@@ -1,5 +1,6 @@
 /** A gRPC call as its handler sees it, on an HTTP/2 stream. */
 import {
+  type BufferOwner,
   type CallObserver,
   type MessageWriter,
   type MetadataEntries,
@@ -67,6 +68,8 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   #receiver: StreamReceiver | undefined;
   /** The request message of a unary call has been handed on. */
   #requestSeen = false;
+  /** While the handler is called with it: a request that was put together in memory of its own. */
+  #unsharedRequest: Uint8Array | undefined;
   #paused = false;
   #delivering = false;
   #halfCloseDue = false;
@@ -164,13 +167,13 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     return this.#givePieces(sizeBytes, pieces);
   }
 
-  #givePieces(sizeBytes: number, pieces: readonly Uint8Array[]): boolean {
+  #givePieces(sizeBytes: number, pieces: readonly Uint8Array[], owner?: BufferOwner): boolean {
     if (!this.#maySend(sizeBytes)) return false;
     if (!this.#headersSent) this.#sendHeaders();
     const { connection } = this.#config;
     const at = connection.reserveData(this.#stream, messagePrefixBytes);
     writePrefix(connection.target, at, sizeBytes);
-    for (const piece of pieces) connection.give(this.#stream, piece);
+    for (const piece of pieces) connection.give(this.#stream, piece, owner);
     return !this.#stream.choked;
   }
 
@@ -206,13 +209,17 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     this.end(okStatus);
   }
 
-  respondPieces(pieces: readonly Uint8Array[]): void {
+  respondPieces(pieces: readonly Uint8Array[], owner?: BufferOwner): void {
     if (this.ended) return;
     const sizeBytes = sizeOfPieces(pieces);
     this.#observer?.sent(sizeBytes, this.#known);
     this.#observeEnd(StatusCode.ok);
-    this.#givePieces(sizeBytes, pieces);
+    this.#givePieces(sizeBytes, pieces, owner);
     this.end(okStatus);
+  }
+
+  keep(request: Uint8Array): Uint8Array {
+    return request === this.#unsharedRequest ? request : request.slice();
   }
 
   end(given: Status): void {
@@ -309,7 +316,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
 
   // --- MessageSink ---
 
-  onMessage(message: Uint8Array): boolean {
+  onMessage(message: Uint8Array, mayKeep = false): boolean {
     const { handler } = this.#request;
     if (handler.kind === "stream") {
       this.#observer?.received(message, this.#known);
@@ -320,7 +327,9 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
       this.arrivedMs = this.#config.connection.nowMs;
       this.#observe(handler.observer);
       this.#observer?.received(message, this.#known);
+      if (mayKeep) this.#unsharedRequest = message;
       handler.handle(this, message);
+      this.#unsharedRequest = undefined;
     }
     return !this.#paused && !this.ended;
   }

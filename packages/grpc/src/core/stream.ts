@@ -2,6 +2,7 @@
  * One HTTP/2 stream: its windows, what waits to be sent, and its sink. The connection owns the state; the sink gives it
  * meaning. Source: RFC 9113 §5.
  */
+import type { BufferOwner } from "../call.js";
 import type { HeaderBlock } from "./hpack-decoder.js";
 import type { ErrorCode } from "./protocol.js";
 import type { StreamQueue } from "./stream-queue.js";
@@ -42,8 +43,8 @@ export const idleSink: StreamSink = {
 /** Bytes `start..end` of a stream's unsent data; there may be free space after `end`. */
 export interface Segment {
   readonly bytes: Uint8Array;
-  /** It came from the pool and goes back there. */
-  readonly isPooled: boolean;
+  /** Gets the bytes back when they have been sent or dropped. */
+  readonly owner: BufferOwner | undefined;
   start: number;
   end: number;
 }

@@ -414,6 +414,17 @@ export function describeCalls(name: string, transport: CallTransport): void {
       });
     });
 
+    it("gives no piece back before it is sent", async () => {
+      const pieces = [70_000, 1 << 20, 3].map((size, i) => new Uint8Array(size).fill(i + 1));
+      const expected = Buffer.concat(pieces);
+      const handle = (call: ServerCall): void => call.respondPieces(pieces, { give: (piece) => void piece.fill(0) });
+      await using(new Map([["/t.T/Large", { kind: "request", handle }]]), async (client) => {
+        const decode = (message: Uint8Array): Uint8Array => message.slice();
+        const { message } = await unary(client, "/t.T/Large", { sizeBytes: 0, write: () => undefined, decode });
+        expect(Buffer.compare(message, expected)).toBe(0);
+      });
+    });
+
     it("carries large messages in pieces on a stream, between others", async () => {
       const { table, opened } = watched();
       const { table: all, heard } = observed(table);

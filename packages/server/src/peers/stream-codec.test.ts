@@ -9,9 +9,11 @@ import {
   AppendStreamEncoder,
   MessageStreamDecoder,
   MessageStreamEncoder,
+  messageBytesMax,
   type StreamDecoder,
   type StreamEncoder,
   StreamFormatError,
+  sizeFrameMax,
 } from "./stream-codec.js";
 
 const local = 2n;
@@ -39,6 +41,14 @@ function decoderOf(stream: Vector["stream"], messages: Message[]): StreamDecoder
 
 function encoderOf(stream: Vector["stream"]): StreamEncoder {
   return stream === "msgapp" ? new AppendStreamEncoder() : new MessageStreamEncoder();
+}
+
+/** A heartbeat without `message`. The memory has just the promised size, and is not cleared. */
+function frameOf(encoder: StreamEncoder, message?: Message): Uint8Array {
+  const target = new Uint8Array(3 + (message === undefined ? messageBytesMax : sizeFrameMax(message))).fill(0xee);
+  const end = message === undefined ? encoder.encodeHeartbeat(target, 3) : encoder.encode(message, target, 3);
+  expect(end).toBeLessThanOrEqual(target.length);
+  return target.subarray(3, end);
 }
 
 function bytesOf(hex: string): Uint8Array {
@@ -78,8 +88,8 @@ describe.each(vectors)("Go's stream: $name", (vector) => {
 
   test("is written", () => {
     const encoder = encoderOf(vector.stream);
-    const parts = sent(vector).map((message) => encoder.encode(message));
-    const written = Buffer.concat([...parts, encoder.encodeHeartbeat()]);
+    const parts = sent(vector).map((message) => frameOf(encoder, message));
+    const written = Buffer.concat([...parts, frameOf(encoder)]);
     if (sameBytes.has(vector.name)) expect(written.toString("hex")).toBe(vector.bytes);
     const messages: Message[] = [];
     decoderOf(vector.stream, messages).push(written);
@@ -128,7 +138,7 @@ test("appends survive the way, whatever follows what", () => {
         index += entries.length;
       }
       const encoder = new AppendStreamEncoder();
-      const bytes = Buffer.concat(messages.map((message) => encoder.encode(message)));
+      const bytes = Buffer.concat(messages.map((message) => frameOf(encoder, message)));
       const received: Message[] = [];
       const decoder = new AppendStreamDecoder(local, remote, (message) => received.push(message));
       for (let at = 0; at < bytes.length; at += chunkBytes) decoder.push(bytes.subarray(at, at + chunkBytes));
@@ -136,6 +146,23 @@ test("appends survive the way, whatever follows what", () => {
     }),
   );
 });
+
+test.each(["msgapp", "message"] as const)(
+  "the size bound holds on %s when every field has its longest form",
+  (stream) => {
+    const [number, id] = [Number.MAX_SAFE_INTEGER, 2n ** 64n - 1n];
+    const entry = { term: number, index: number, type: 2 as const, data: new Uint8Array(20_000) };
+    const numbers = { term: number, logTerm: number, index: number, commit: number, rejectHint: number };
+    const fields = { ...numbers, type: MessageType.app, from: id, to: id, vote: id, reject: true };
+    const plain = createMessage({ ...fields, context: new Uint8Array(300) });
+    const withEntries = { ...plain, entries: Array(100).fill(entry) };
+    for (const message of [plain, withEntries, { ...plain, responses: [withEntries] }]) {
+      const received: Message[] = [];
+      decoderOf(stream, received).push(frameOf(encoderOf(stream), message));
+      expect(received.map(({ entries }) => entries.length)).toEqual([message.entries.length]);
+    }
+  },
+);
 
 describe("what no peer sends", () => {
   const refused: readonly (readonly [string, Vector["stream"], string, RegExp])[] = [

@@ -2,13 +2,13 @@
  * The two encodings of raft messages on a peer stream: `message` (everything but appends) and `msgapp v2` (appends,
  * with the common case of "the next entries of this term" cut down to the entries).
  *
- * Encoders return the bytes to write; decoders are fed chunks and call back once per message. A decoder throws
+ * Encoders write into the caller's memory; decoders are fed chunks and call back once per message. A decoder throws
  * `StreamFormatError` on input that no correct peer sends; the stream must then be closed.
  *
  * Source: etcd server/etcdserver/api/rafthttp/message_codec.go, msgappv2_codec.go.
  */
 
-import { decodeEntry, encodeEntry, encodeMessage, sizeEntry, sizeMessage } from "@etcd-ts/api/raftpb";
+import { decodeEntry, encodeEntry, encodeMessage, sizeMessage } from "@etcd-ts/api/raftpb";
 import { createMessage, type Entry, type Message, MessageType } from "@etcd-ts/raft";
 import { writeUint64 } from "@etcd-ts/store/internal/rows";
 import { FrameReader } from "./frame-reader.js";
@@ -27,10 +27,24 @@ export class StreamFormatError extends Error {
 
 export class FrameTooLargeError extends StreamFormatError {}
 
+/** Both methods write a frame at `offset`, and return the offset after it. */
 export interface StreamEncoder {
-  encode(message: Message): Uint8Array;
-  /** What keeps an idle stream from looking dead. */
-  encodeHeartbeat(): Uint8Array;
+  encode(message: Message, target: Uint8Array, offset: number): number;
+  /** What keeps an idle stream from looking dead. It takes less than `messageBytesMax`. */
+  encodeHeartbeat(target: Uint8Array, offset: number): number;
+}
+
+/** A frame's header, and eleven fields of a tag and at most ten bytes each. The context's bytes come on top. */
+export const messageBytesMax = 130;
+/** An entry's length, and four such fields. Its data come on top. */
+const entryBytesMax = 52;
+
+/** An upper bound for a message's frame in either encoding, which costs less than the exact size. */
+export function sizeFrameMax(message: Message): number {
+  const isNested = message.snapshot !== undefined || message.responses.length > 0;
+  let size = messageBytesMax + (isNested ? sizeMessage(message) : (message.context?.length ?? 0));
+  for (const { data } of message.entries) size += entryBytesMax + (data?.length ?? 0);
+  return size;
 }
 
 export interface StreamDecoder {
@@ -48,11 +62,15 @@ function safeNumber(value: number, what: string): number {
 }
 
 /** `[8-byte big-endian length][message]`. */
+function writeMessageFrame(message: Message, target: Uint8Array, offset: number): number {
+  const end = encodeMessage(message, target, offset + 8);
+  writeUint64(target, offset, end - offset - 8);
+  return end;
+}
+
 export function encodeMessageFrame(message: Message): Uint8Array {
-  const size = sizeMessage(message);
-  const frame = new Uint8Array(8 + size);
-  writeUint64(frame, 0, size);
-  encodeMessage(message, frame, 8);
+  const frame = new Uint8Array(8 + sizeMessage(message));
+  writeMessageFrame(message, frame, 0);
   return frame;
 }
 
@@ -74,14 +92,12 @@ export function isLinkHeartbeat(message: Message): boolean {
 }
 
 export class MessageStreamEncoder implements StreamEncoder {
-  static readonly #heartbeat: Uint8Array = encodeMessageFrame(createMessage({ type: MessageType.heartbeat }));
-
-  encode(message: Message): Uint8Array {
-    return encodeMessageFrame(message);
+  encode(message: Message, target: Uint8Array, offset: number): number {
+    return writeMessageFrame(message, target, offset);
   }
 
-  encodeHeartbeat(): Uint8Array {
-    return MessageStreamEncoder.#heartbeat;
+  encodeHeartbeat(target: Uint8Array, offset: number): number {
+    return writeMessageFrame(createMessage({ type: MessageType.heartbeat }), target, offset);
   }
 }
 
@@ -103,62 +119,38 @@ export class MessageStreamDecoder implements StreamDecoder {
   }
 }
 
-interface SentEntries {
-  readonly entries: readonly Entry[];
-  readonly commit: number;
-  readonly bytes: Uint8Array;
-}
-
-/** What was encoded last: a leader sends all its followers the same, one after the other. */
-let lastEntries: SentEntries | undefined;
-
-function encodeEntries({ entries, commit }: Message): Uint8Array {
-  const last = lastEntries;
-  if (last !== undefined && last.commit === commit && areSame(last.entries, entries)) return last.bytes;
-  let size = 1 + 8 + 8;
-  for (const entry of entries) size += 8 + sizeEntry(entry);
-  const bytes = new Uint8Array(size);
-  bytes[0] = frameType.appEntries;
-  writeUint64(bytes, 1, entries.length);
-  let offset = 9;
+function writeEntriesFrame({ entries, commit }: Message, target: Uint8Array, offset: number): number {
+  target[offset] = frameType.appEntries;
+  writeUint64(target, offset + 1, entries.length);
+  let at = offset + 9;
   for (const entry of entries) {
-    const end = encodeEntry(entry, bytes, offset + 8);
-    writeUint64(bytes, offset, end - offset - 8);
-    offset = end;
+    const end = encodeEntry(entry, target, at + 8);
+    writeUint64(target, at, end - at - 8);
+    at = end;
   }
-  writeUint64(bytes, offset, commit);
-  lastEntries = { entries, commit, bytes };
-  return bytes;
-}
-
-/** The very same objects: entries do not change. */
-function areSame(some: readonly Entry[], others: readonly Entry[]): boolean {
-  if (some.length !== others.length) return false;
-  for (let i = 0; i < some.length; i++) if (some[i] !== others[i]) return false;
-  return true;
+  writeUint64(target, at, commit);
+  return at + 8;
 }
 
 export class AppendStreamEncoder implements StreamEncoder {
   #term = 0;
   #index = 0;
 
-  encode(message: Message): Uint8Array {
+  encode(message: Message, target: Uint8Array, offset: number): number {
     const follows = message.index === this.#index && message.logTerm === this.#term && message.logTerm === message.term;
     if (follows) {
       this.#index += message.entries.length;
-      return encodeEntries(message);
+      return writeEntriesFrame(message, target, offset);
     }
     this.#term = message.term;
     this.#index = message.entries.at(-1)?.index ?? message.index;
-    const frame = encodeMessageFrame(message);
-    const bytes = new Uint8Array(1 + frame.length);
-    bytes[0] = frameType.append;
-    bytes.set(frame, 1);
-    return bytes;
+    target[offset] = frameType.append;
+    return writeMessageFrame(message, target, offset + 1);
   }
 
-  encodeHeartbeat(): Uint8Array {
-    return new Uint8Array([frameType.linkHeartbeat]);
+  encodeHeartbeat(target: Uint8Array, offset: number): number {
+    target[offset] = frameType.linkHeartbeat;
+    return offset + 1;
   }
 }
 

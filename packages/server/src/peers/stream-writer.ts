@@ -6,15 +6,14 @@
  * Source: etcd server/etcdserver/api/rafthttp/stream.go (streamWriter).
  */
 
-import { concatBytes } from "@etcd-ts/api";
 import type { Message } from "@etcd-ts/raft";
-import type { Clock, ServedBody, Timer } from "../env.js";
+import type { Clock, Encode, ServedBody, Timer } from "../env.js";
 import { waitLimits } from "../scheduler/limits.js";
 import type { PeerStatus } from "./peer-status.js";
-import type { StreamEncoder } from "./stream-codec.js";
+import { messageBytesMax, type StreamEncoder, sizeFrameMax } from "./stream-codec.js";
 
-/** Copying a larger frame costs more than a write of its own. */
-const joinedBytesMax = 64 * 1024;
+/** Messages share a write up to this size. It limits the buffer that a stream keeps. */
+const joinedBytesMax = 256 * 1024;
 
 export interface StreamWriterPorts {
   readonly clock: Clock;
@@ -78,17 +77,37 @@ export class StreamWriter {
   flush(): void {
     const attached = this.#attached;
     if (attached === undefined || attached.blocked || this.#queue.length === 0) return;
-    const { encoder } = attached;
     const queue = this.#queue;
     this.#queue = [];
-    const frames = queue.map((each) => encoder.encode(each));
-    const isJoined = frames.length > 1 && frames.every(({ length }) => length <= joinedBytesMax);
-    for (const bytes of isJoined ? [concatBytes(frames)] : frames) this.#write(attached, bytes);
+    for (let next = 0; next < queue.length; ) {
+      const first = next;
+      let sizeBytesMax = 0;
+      while (next < queue.length && sizeBytesMax < joinedBytesMax)
+        sizeBytesMax += sizeFrameMax(queue[next++] as Message);
+      this.#write(attached, sizeBytesMax, (target, offset) => {
+        let end = offset;
+        for (let i = first; i < next; i++) end = attached.encoder.encode(queue[i] as Message, target, end);
+        this.#ports.status.metrics.sentBytes += end - offset;
+        return end;
+      });
+    }
   }
 
-  #write(attached: Attached, bytes: Uint8Array): void {
-    attached.blocked = !attached.body.write(bytes);
-    this.#ports.status.metrics.sentBytes += bytes.length;
+  #write(attached: Attached, sizeBytesMax: number, encode: Encode): void {
+    const { body } = attached;
+    if (body.writeEncoded !== undefined) attached.blocked = !body.writeEncoded(sizeBytesMax, encode);
+    else {
+      const bytes = new Uint8Array(sizeBytesMax);
+      attached.blocked = !body.write(bytes.subarray(0, encode(bytes, 0)));
+    }
+  }
+
+  #writeHeartbeat(attached: Attached): void {
+    this.#write(attached, messageBytesMax, (target, offset) => {
+      const end = attached.encoder.encodeHeartbeat(target, offset);
+      this.#ports.status.metrics.sentBytes += end - offset;
+      return end;
+    });
   }
 
   #detach(): void {
@@ -112,7 +131,7 @@ export class StreamWriter {
     const restMs = heartbeatMs - (clock.now() % heartbeatMs);
     this.#heartbeat = clock.setTimer(restMs < heartbeatMs / 10 ? restMs + heartbeatMs : restMs, () => {
       if (this.#attached !== attached) return;
-      if (!attached.blocked) this.#write(attached, attached.encoder.encodeHeartbeat());
+      if (!attached.blocked) this.#writeHeartbeat(attached);
       this.#armHeartbeat(attached);
     });
   }

@@ -75,7 +75,7 @@ test("a stream that is silent for 5 s is dead; a sign of life keeps it", async (
   const stream = await accepted();
   for (let i = 0; i < 6; i++) {
     await clock.advance(4000);
-    stream.send(new MessageStreamEncoder().encodeHeartbeat());
+    stream.send(encodeMessageFrame(createMessage({ type: MessageType.heartbeat })));
   }
   expect(stream.closed).toBe(false);
   await clock.advance(9999);

@@ -9,7 +9,10 @@ import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
 
 export interface KvMember {
   readonly clock: Clock;
-  readonly mvcc: Pick<Mvcc, "counts" | "currentRevision" | "fetch" | "get" | "range" | "startRange" | "startRead">;
+  readonly mvcc: Pick<
+    Mvcc,
+    "counts" | "currentRevision" | "fetch" | "get" | "pieces" | "range" | "startRange" | "startRead"
+  >;
   readonly headers: Pick<MemberHeaders, "parts">;
   readonly requests: Pick<Requests, "write" | "read" | "readLong" | "confirm" | "checkInSlices">;
   readonly backend: Pick<BufferedBackend, "flush">;

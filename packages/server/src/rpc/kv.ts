@@ -116,7 +116,8 @@ function put(member: KvMember, context: Context, bytes: Uint8Array): void {
 }
 
 function txn(member: KvMember, context: Context, bytes: Uint8Array, options: KvServiceOptions): void {
-  if (bytes.length > smallTxnBytesMax) return largeTxn(member, context, bytes.slice(), options);
+  if (bytes.length > smallTxnBytesMax)
+    return largeTxn(member, context, context.call.keep?.(bytes) ?? bytes.slice(), options);
   let decoded: LoggableRequest<TxnRequest>;
   try {
     decoded = decodeForLog(kv.txn.request, bytes);

@@ -103,7 +103,11 @@ class Get implements ShortRead<RangeResult> {
 /** The result is encoded before this returns. */
 function respondToRange(member: KvMember, { call }: Context, result: RangeResult): void {
   const header = member.headers.parts;
-  respondResult(call, result, sizeRangeResponse(header, result), (target, offset, splices) => {
-    encodeRangeResponse(header, result, target, offset, splices);
-  });
+  respondResult(
+    call,
+    result,
+    sizeRangeResponse(header, result),
+    (target, offset, splices) => encodeRangeResponse(header, result, target, offset, splices),
+    member.mvcc.pieces,
+  );
 }

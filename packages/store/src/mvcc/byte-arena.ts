@@ -5,12 +5,13 @@
 
 import { copyBytes } from "../records/copy-bytes.js";
 import type { Pieces } from "../records/pieces.js";
+import { type PiecePool, pieceBytes } from "./piece-pool.js";
 
 const initialBytes = 4096;
-/** A piece does not grow beyond this size, unless a single append needs more. */
-const pieceBytes = 1 << 20;
 
+/** A piece does not grow beyond `pieceBytes`, unless a single append needs more. */
 export class ByteArena {
+  readonly #pool: PiecePool | undefined;
   #bytes: Uint8Array = new Uint8Array(0);
   #length = 0;
   /** Pieces that are full. */
@@ -20,6 +21,10 @@ export class ByteArena {
    * copies nothing.
    */
   #firstBytes = initialBytes;
+
+  constructor(pool?: PiecePool) {
+    this.#pool = pool;
+  }
 
   /** Reserves `length` more bytes and returns the offset at which they begin in `target`. */
   reserve(length: number): number {
@@ -68,12 +73,16 @@ export class ByteArena {
     const needed = lo + length;
     if (lo > 0 && needed > pieceBytes) {
       this.#before.push(this.#bytes.subarray(0, lo));
-      this.#bytes = new Uint8Array(Math.max(length, pieceBytes));
+      this.#bytes = this.#allocate(Math.max(length, pieceBytes));
       this.#length = 0;
       return;
     }
-    const grown = new Uint8Array(Math.max(needed, Math.min(this.#bytes.length * 2, pieceBytes), this.#firstBytes));
+    const grown = this.#allocate(Math.max(needed, Math.min(this.#bytes.length * 2, pieceBytes), this.#firstBytes));
     grown.set(this.#bytes.subarray(0, lo));
     this.#bytes = grown;
+  }
+
+  #allocate(sizeBytes: number): Uint8Array {
+    return (sizeBytes === pieceBytes ? this.#pool?.take() : undefined) ?? new Uint8Array(sizeBytes);
   }
 }

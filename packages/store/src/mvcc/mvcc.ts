@@ -19,6 +19,7 @@ import { type Crc32c, HashCache, hashTask, type KeyValueHash } from "./hash.js";
 import { indexPieces } from "./index-image.js";
 import { KeyIndex } from "./key-index.js";
 import { OperationCounts } from "./operation-counts.js";
+import { PiecePool } from "./piece-pool.js";
 import { Pins } from "./pins.js";
 import { type PrefixUsage, prefixUsageTask } from "./prefix-usage.js";
 import {
@@ -78,6 +79,8 @@ export interface CompactionOutcome {
 
 export class Mvcc implements WatchSource {
   readonly counts: OperationCounts = new OperationCounts();
+  /** @internal Takes back the pieces of a result of `startRange`, if it has several. */
+  readonly pieces: PiecePool = new PiecePool();
   /** @internal Takes over the hashes of those compactions that it wants, one at a time. `run` is called within an entry. */
   hashRunner: { wantsHash(): boolean; run(hash: DetachedHash): void } | undefined;
   #detachedHash: DetachedHash | undefined;
@@ -267,7 +270,7 @@ export class Mvcc implements WatchSource {
   startRange(request: RangeRequest): SlicedRead<RangeResult | RefusedRange> {
     this.counts.ranges++;
     return new SlicedRead(() => {
-      const arena = this.#freeArenas.pop() ?? new ByteArena();
+      const arena = this.#freeArenas.pop() ?? new ByteArena(this.pieces);
       const hold = this.#hold((bounds, budget) => {
         return rangeTask(this.#index, this.#records, bounds, request, budget, arena);
       });

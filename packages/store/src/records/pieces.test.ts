@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { ByteArena } from "../mvcc/byte-arena.js";
+import { PiecePool } from "../mvcc/piece-pool.js";
 import {
   encodeDeleteRangeResponse,
   encodeRangeResponse,
@@ -40,6 +41,22 @@ describe("an arena", () => {
     fill(3, 100);
     expect(whole(given).every((byte) => byte === 1)).toBe(true);
     expect(whole(one).every((byte) => byte === 3)).toBe(true);
+  });
+
+  test("takes from its pool only the pieces that were given back, and each of them once", () => {
+    const pool = new PiecePool();
+    const fill = (value: number) => {
+      const arena = new ByteArena(pool);
+      for (let i = 0; i < 30; i++) arena.append(new Uint8Array(100_000).fill(value), 0, 100_000);
+      return arena.view() as Uint8Array[];
+    };
+    const [kept, sent] = [fill(1), fill(2)];
+    const foreign = new Uint8Array(1 << 20).fill(9);
+    for (const piece of [...sent, ...sent, foreign]) pool.give(piece);
+    const [third, fourth] = [fill(3), fill(4)];
+    expect(third.filter(({ buffer }) => sent.some((piece) => piece.buffer === buffer))).toHaveLength(3);
+    const values = [kept, third, fourth, foreign].map((pieces) => [...new Set(whole(pieces))]);
+    expect(values).toEqual([[1], [3], [4], [9]]);
   });
 });
 

@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { createServer as createTlsServer } from "node:tls";
 import { expect, test, vi } from "vitest";
 import { freePort } from "../../../../../harness/ports.js";
-import type { Network, PeerStream, ServedRequest } from "../../env.js";
+import type { Network, PeerStream, ServedBody, ServedRequest } from "../../env.js";
 import { issueCertificate } from "../security/issue-certificate.js";
 import { createNetwork, type PeerTls } from "./peer-http.js";
 
@@ -270,11 +270,19 @@ test("an open answer ends when the peer takes nothing of it", async () => {
   });
 });
 
+/** The bytes are copied into the body's own memory. */
+function writeEncoded(body: ServedBody, bytes: Uint8Array): void {
+  body.writeEncoded!(bytes.length + 100, (target, offset) => {
+    target.set(bytes, offset);
+    return offset + bytes.length;
+  });
+}
+
 test("small pieces of an open answer arrive whole and in order, also those that the kernel did not take", async () => {
   const pieces = Array.from({ length: 2000 }, (_, i) => Buffer.alloc(10_001, i));
   const serve = (request: ServedRequest): void => {
     const body = request.openBody(200, {}, 60_000);
-    for (const piece of pieces) body.write(piece);
+    for (const piece of pieces) writeEncoded(body, piece);
     body.end();
   };
   const url = `http://127.0.0.1:${await freePort()}`;
@@ -310,10 +318,12 @@ function selfSigned(): PeerTls {
 test.each(["http", "https"])(
   "over %s a served stream arrives as it was written, in pieces of any size",
   async (scheme) => {
-    const pieces = [1, 0, 15, 16, 16_384, 16_385, 300_000, 2].map((size, i) => new Uint8Array(size).fill(i));
+    const pieces = [1, 15, 16, 65_424, 65_425, 300_000, 2, 3_000_000, 70_000, 5].map((size, i) =>
+      new Uint8Array(size).fill(i),
+    );
     const serve = (request: ServedRequest): void => {
       const body = request.openBody(200, {}, 10_000);
-      for (const piece of pieces) body.write(piece);
+      for (const piece of pieces) writeEncoded(body, piece);
       body.end();
     };
     const receive = async (port: number, network: Network): Promise<void> => {

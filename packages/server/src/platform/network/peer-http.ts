@@ -32,6 +32,7 @@ import { parseUrl } from "@etcd-ts/store";
 import type { Listener, Network, PeerStream, PostRequest, PostResponse, ServedBody, ServedRequest } from "../../env.js";
 import type { ClientLimit } from "../../refusal.js";
 import { handshakeFault } from "../../tls/handshake-faults.js";
+import { ChunkWriter } from "./chunk-writer.js";
 import { connectTo, openStream } from "./peer-stream.js";
 import { bindUrl, isOverTls } from "./ports.js";
 
@@ -44,10 +45,6 @@ export interface PeerTls {
 }
 
 const headerBytesMax = 16 * 1024;
-const lineFeed = 0x0a;
-const carriageReturn = 0x0d;
-/** What is longer is not copied to be written at once. */
-const joinedBytesMax = 16 * 1024;
 /** Far more than the members of a cluster open; one more is closed before anything is spent on it. */
 const connectionsMax = 4096;
 
@@ -200,24 +197,6 @@ function drained(outgoing: http.ClientRequest): Promise<void> {
   });
 }
 
-/**
- * Writes a piece of a body in HTTP/1.1's chunked encoding; false when the socket wants no more for now. Node writes length,
- * bytes and end separately and later, which costs more than the rest of a heartbeat.
- */
-function writeChunk(socket: Socket, bytes: Uint8Array): boolean {
-  const length = bytes.length.toString(16);
-  const chunk = Buffer.allocUnsafe(length.length + bytes.length + 4);
-  let end = 0;
-  for (; end < length.length; end++) chunk[end] = length.charCodeAt(end);
-  chunk[end++] = carriageReturn;
-  chunk[end++] = lineFeed;
-  chunk.set(bytes, end);
-  end += bytes.length;
-  chunk[end++] = carriageReturn;
-  chunk[end++] = lineFeed;
-  return socket.write(chunk);
-}
-
 function served(
   incoming: http.IncomingMessage,
   response: http.ServerResponse,
@@ -249,14 +228,14 @@ function served(
         if (!isLimited) response.setTimeout(Math.min(silenceMsMax, timerDelayMaxMs));
         isLimited = true;
       };
+      const written = (isTaken: boolean): boolean => {
+        if ((socket?.writableLength ?? 0) > 0) limit();
+        return isTaken;
+      };
+      const chunks = isChunked && socket !== null ? new ChunkWriter(socket) : undefined;
       return {
-        write(bytes) {
-          // An empty piece would end the body.
-          const isJoined = isChunked && bytes.length > 0 && bytes.length <= joinedBytesMax;
-          const isTaken = isJoined && socket !== null ? writeChunk(socket, bytes) : response.write(bytes);
-          if ((socket?.writableLength ?? 0) > 0) limit();
-          return isTaken;
-        },
+        write: (bytes) => written(response.write(bytes)),
+        writeEncoded: chunks && ((sizeBytesMax, encode) => written(chunks.write(sizeBytesMax, encode))),
         onDrain: (callback) => void socket?.on("drain", callback),
         onClose: (callback) => void response.on("close", callback),
         end: () => {
