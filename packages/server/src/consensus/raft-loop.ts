@@ -579,7 +579,8 @@ export class RaftLoop {
         } catch (error) {
           this.#fail(error);
         }
-        this.poke();
+        if (this.#appendWork.length > 0) this.poke();
+        else this.#pokeIfNeeded();
       },
       (error: unknown) => this.#fail(error),
     );

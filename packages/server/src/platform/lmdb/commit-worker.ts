@@ -57,11 +57,14 @@ export type WorkerResponse =
   | WorkerResults[keyof WorkerResults]
   | { readonly error: string; readonly isBlockDamage: boolean; readonly isShortage: boolean };
 
+/** The thread leaves buffers behind and few objects. Only a collection frees them, and a small generation has one sooner. */
+const maxYoungGenerationSizeMb = 3;
+
 export function startCommitWorker(file: string, options: CommitOptions): Worker {
   const gate = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT));
   holdExitFor(gate);
   const workerData: WorkerData = { ...options, gate };
-  const worker = startWorker(file, { workerData });
+  const worker = startWorker(file, { workerData, resourceLimits: { maxYoungGenerationSizeMb } });
   worker.once("exit", () => releaseExit(gate));
   return worker;
 }

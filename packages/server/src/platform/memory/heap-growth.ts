@@ -22,7 +22,7 @@ const roomyPercent = 300;
 /** A collection stops the event loop for a time that grows with the heap. A larger one is left to V8. */
 const collectedBytesMax = 32 << 20;
 /** With less memory the collections are worth their time. */
-const memoryBytesMin = 2 ** 30;
+const memoryBytesMin = 384 << 20;
 /** That of Node 20. No gain from more room has been measured with later versions. */
 const v8MajorMax = 11;
 
