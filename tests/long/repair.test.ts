@@ -146,6 +146,6 @@ test("when every member is damaged, they raise the alarm and name the backup rec
   await expect(a.client.kv.get("victim", { serializable: true })).rejects.toMatchObject(dataLoss);
   expect((await a.process.get("/readyz"))?.body).toContain("[-]data_corruption failed");
   expect(readFileSync(a.process.logFile, "utf8")).toMatch(
-    /no other member has intact data; restore a backup .* or save what is intact .*etcdutl salvage/,
+    /no other member has intact data; .* save what is intact .*etcdutl salvage.* or a backup/,
   );
 });

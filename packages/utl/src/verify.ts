@@ -1,3 +1,4 @@
+import { damageAdvice } from "@etcd-ts/api/internal";
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import {
   badArguments,
@@ -20,9 +21,6 @@ import { DataDirectory } from "./data-directory.js";
 import type { ToolEnv } from "./tool-env.js";
 
 type VerifyReport = Awaited<ReturnType<ToolEnv["verifyDatabase"]>>;
-
-const advice =
-  'Without a healthy member or a backup, "etcdutl salvage" saves what is intact; see docs/operations/corruption.md';
 
 /** Go's etcdutl has no such command. It succeeds only if a member can start on the data. */
 export function verifyCommand(env: ToolEnv): Command<Invocation> {
@@ -49,7 +47,10 @@ export function verifyCommand(env: ToolEnv): Command<Invocation> {
       const hasFindings = report.findings.length > 0;
       const isDamaged = hasFindings || recorded !== undefined;
       const refuse = (why: string): Error =>
-        new ExitError(ExitCode.error, `database file ${report.path} is damaged${why}. ${advice}`);
+        new ExitError(
+          ExitCode.error,
+          `database file ${report.path} is damaged${why}. To recover: ${damageAdvice.unknown.message}`,
+        );
       if (isDamaged && !accepts) throw refuse("");
       const objection = await objectionTo(env, directory, report);
       if (objection !== undefined) {

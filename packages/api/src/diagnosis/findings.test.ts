@@ -262,10 +262,10 @@ test.each([
 
 test.each([
   // `doctor` often does not learn the state of the repair.
-  [undefined, ["useLearner", "restoreBackup"]],
-  ["unsupported", ["useLearner", "restoreBackup"]],
-  ["waiting", ["useLearner", "restoreBackup"]],
-  ["no-healthy-peer", ["restoreBackup"]],
+  [undefined, ["useLearner", "salvage"]],
+  ["unsupported", ["useLearner", "salvage"]],
+  ["waiting", ["useLearner", "salvage"]],
+  ["no-healthy-peer", ["salvage"]],
 ] as const)("the only voter is never replaced when its repair is %s, with or without a leader", (repair, names) => {
   for (const leader of ["0", "1"]) {
     const voter = up("1", "2", { leader, isQuarantined: true, repair });

@@ -1,7 +1,8 @@
 /** What to do about a finding, as steps with the commands to run. */
 
 import { obstacleStep } from "./backups.js";
-import { type ClusterState, nameOf, type ReportedMember, type Rival } from "./cluster-state.js";
+import { type ClusterState, nameOf, type RepairState, type ReportedMember, type Rival } from "./cluster-state.js";
+import { damageAdvice, damageStateOf } from "./damage-advice.js";
 import { type Finding, quorumOf } from "./findings.js";
 import { formatId } from "./format.js";
 import { lacksJoin, leaderCandidate, leaderWithoutJoin } from "./identity.js";
@@ -65,7 +66,7 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
     case "noLeader":
     case "isolated": {
       const voter = onlyVoterOf(state);
-      if (voter?.probe.view?.isQuarantined === true) return quarantineSteps(context, voter);
+      if (voter?.probe.view?.isQuarantined === true) return damageSteps(context, voter, voter.probe.view.repair);
       return [{ text: steps.checkPeers, commands: checks(context, state.members) }];
     }
     case "noSpace":
@@ -76,9 +77,9 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
       return disputeSteps(context);
     case "corrupt": {
       const member = state.members.find(({ id }) => id === finding.memberId);
-      // The only voter cannot be removed.
-      const isAlone = state.members.length === 1 || (member !== undefined && member === onlyVoterOf(state));
-      if (isAlone) return onlyVoterSteps(context);
+      const voter = onlyVoterOf(state);
+      if (voter !== undefined && (voter === member || state.members.length === 1))
+        return damageSteps(context, voter, undefined);
       return [
         { text: steps.compareHashes, commands: [run("endpoint hashkv --write-out=table")] },
         ...replacementSteps(context, steps.replaceCorrupt, member),
@@ -86,7 +87,7 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
       ];
     }
     case "quarantined":
-      return quarantineSteps(context, finding.member);
+      return damageSteps(context, finding.member, finding.member.probe.view?.repair);
     case "unreachable":
       return [
         { text: steps.restart, commands: checks(context, [finding.member]) },
@@ -113,20 +114,15 @@ function onlyVoterOf({ members }: ClusterState): ReportedMember | undefined {
   return voters.length === 1 ? voters[0] : undefined;
 }
 
-function quarantineSteps(context: RemedyContext, member: ReportedMember): readonly Step[] {
-  const { steps } = context.words;
-  const repair = member.probe.view?.repair;
-  if (repair === "copying") return [{ text: steps.repairCopying, commands: [] }];
-  if (repair === "no-healthy-peer") return [{ text: steps.restoreBackup, commands: [] }];
-  if (member === onlyVoterOf(context.state)) return onlyVoterSteps(context);
-  const replace = replacementSteps(context, steps.replaceQuarantined, member);
-  return repair === "waiting" ? [{ text: steps.repairWaiting, commands: [] }, ...replace] : replace;
-}
-
-/** A learner comes first, whatever is known of it: it may have what a salvage loses, which cannot read Go's directories. */
-function onlyVoterSteps({ state, words: { steps } }: RemedyContext): readonly Step[] {
-  const texts = state.members.length > 1 ? [steps.useLearner, steps.restoreBackup] : [steps.restoreBackup];
-  return texts.map((text) => ({ text, commands: [] }));
+function damageSteps(context: RemedyContext, member: ReportedMember, repair: RepairState | undefined): readonly Step[] {
+  const { state, words } = context;
+  const hasLearner = state.members.some(({ isLearner }) => isLearner);
+  const { steps } = damageAdvice[damageStateOf({ repair, isOnlyVoter: member === onlyVoterOf(state), hasLearner })];
+  return steps.flatMap((step) =>
+    step === "replace"
+      ? replacementSteps(context, words.steps.replaceQuarantined, member)
+      : { text: words.steps[step], commands: [] },
+  );
 }
 
 function rivalSteps(words: DiagnosisWords, { kind, isHeld, memberId }: Rival): readonly string[] {

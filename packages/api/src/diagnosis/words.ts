@@ -1,5 +1,7 @@
 /** The English texts of findings and their remedies. The console adds translations. */
 
+import { salvageWords } from "./damage-advice.js";
+
 export const diagnosisWords = {
   foundNoMember:
     "No endpoint serves /debug/vars and /metrics. Check that the members are running, and check the --endpoints and certificates given to etcd console. Its log has the errors.",
@@ -113,8 +115,7 @@ export const diagnosisWords = {
     correctRestoreStore: "Set --restore-from to the --backup-url, or remove it, and restart the members one at a time.",
     correctRestoreIdentity:
       "Put the private key of a --backup-recipient into the --restore-identity-file, or remove that flag.",
-    restoreBackup:
-      "No other voter can supply the data. Stop all members, and run etcdutl salvage on all their data directories. Restore its snapshot, or a backup if that loses less (docs/operations/corruption.md).",
+    salvage: `No other voter can supply the data, so ${salvageWords.save}. Then ${salvageWords.restore} (docs/operations/corruption.md).`,
     useLearner:
       "The only voter may repair itself from a healthy learner, so start any that is down. Go etcd sends no copy: stop such a learner, and start this release on its data directory. Go on only if the voter is still damaged then.",
     compareHashes: "Compare the members' hashes:",

@@ -274,8 +274,8 @@ export const healthWords = {
     removeRestoreChoice: "请删除 --restore-history、--restore-revision 和 --restore-time，并逐个重启成员。",
     correctRestoreStore: "请将 --restore-from 设为 --backup-url 的值或将其删除，并逐个重启成员。",
     correctRestoreIdentity: "请将某个 --backup-recipient 的私钥写入 --restore-identity-file，或删除该参数。",
-    restoreBackup:
-      "没有其他投票成员可以提供数据。请停止所有成员，并对它们的全部数据目录运行 etcdutl salvage。然后恢复它生成的快照；如果备份丢失得更少，则恢复备份（docs/operations/corruption.md）。",
+    salvage:
+      "没有其他投票成员可以提供数据。请停止所有成员，并对它们的全部数据目录运行 etcdutl salvage。然后在每个成员上恢复它生成的快照；如果备份丢失得更少，则恢复备份（docs/operations/corruption.md）。",
     useLearner:
       "唯一的投票成员可能会从健康的 learner 修复自己，因此请启动已停止的 learner。Go etcd 不会发送副本：请停止这样的 learner，并在它的数据目录上启动本版本。只有此后投票成员仍然损坏，才继续下一步。",
     compareHashes: "比较各成员的哈希：",

@@ -1,6 +1,6 @@
 /** What to do when no member has intact data from which the others could repair themselves. */
 
-import { isUp, nameOf, type RemedyContext, type Step, shellWord, viewsIn } from "@etcd-ts/api/internal";
+import { isUp, nameOf, type RemedyContext, type Step, salvageWords, shellWord, viewsIn } from "@etcd-ts/api/internal";
 import { type CheckResult, result } from "./result.js";
 import type { Survey } from "./survey.js";
 
@@ -15,7 +15,7 @@ export function checkAllDamaged(survey: Survey, context: RemedyContext): CheckRe
   // A Go member responds without a view, and may be healthy.
   if (state.members.some(({ probe }) => probe.kind === "responded" && probe.view === undefined)) return undefined;
   const first = stepsToHealthyData(survey).map((text) => ({ text, commands: [] }));
-  const condition = first.length === 0 ? "" : "Only if all are damaged or lost: ";
+  const condition = first.length === 0 ? "To recover, " : "Only if all are damaged or lost: ";
   const message = "Every member that responds has damaged data, so none can repair the others.";
   return result("data", "critical", message, ...first, ...salvageSteps(survey, context, condition));
 }
@@ -40,7 +40,7 @@ function stepsToHealthyData({ state, given }: Survey): readonly string[] {
   return down.length === 0 ? running : [start(down.join(", ")), ...running];
 }
 
-/** `condition`: empty, or the beginning of the first sentence. */
+/** `condition`: the beginning of the first sentence. */
 export function salvageSteps(
   { state, given }: Survey,
   { commandLineOf }: RemedyContext,
@@ -54,11 +54,9 @@ export function salvageSteps(
     isKnown ? shellWord(known[at] ?? "") : `"\${DATA_DIR_${at + 1}:?}"`,
   );
   const save =
-    `${condition}${condition === "" ? "Stop" : "stop"} all members, and copy or mount the data directory of each on one host. ` +
-    "This takes each damaged row from a directory that has it intact, changes none of them, and lists what is lost:";
-  const restore =
-    "Restore that snapshot on every member, or a backup if it loses less. Add each member's --name, --initial-cluster and " +
-    "--initial-advertise-peer-urls:";
+    `${condition}${salvageWords.save}. The directories must be copied or mounted on one host. ` +
+    "The command takes each damaged row from a directory that has it intact, changes none of them, and lists what is lost:";
+  const restore = `Then ${salvageWords.restore}. Add each member's --name, --initial-cluster and --initial-advertise-peer-urls:`;
   return [
     { text: save, commands: [`etcdutl salvage ${snapshot} ${paths.map((path) => `--data-dir=${path}`).join(" ")}`] },
     { text: restore, commands: [`etcdutl snapshot restore ${snapshot} --data-dir="\${NEW_DATA_DIR:?}"`] },

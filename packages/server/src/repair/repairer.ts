@@ -7,7 +7,7 @@
  * just restarted: a database that the log reaches, and entries that apply skips up to the database's index.
  */
 
-import type { RepairState } from "@etcd-ts/api/internal";
+import { damageAdvice, type RepairState } from "@etcd-ts/api/internal";
 import type { Timer } from "../env.js";
 import type { Member } from "../member/member.js";
 import type { CopyPosition } from "../member/snapshot-installer.js";
@@ -45,11 +45,6 @@ const repeatLogMs = 60_000;
 /** Entries that are not applied stay in memory. A member that has appended this much without applying stops. */
 const backlogBytesMax = 2 * 2 ** 30;
 const backlogCheckMs = 1000;
-
-const guide = "see docs/operations/corruption.md";
-const restore = `restore a backup ("etcdutl snapshot restore") or save what is intact ("etcdutl salvage"); ${guide}`;
-const replace = 'leave it running, since it still votes, and follow the steps that "etcdctl doctor" prints';
-const accept = 'keep the data as they are ("etcdutl verify --accept-damage")';
 
 export class Repairer {
   readonly #ports: RepairerPorts;
@@ -222,20 +217,22 @@ export class Repairer {
     const fields = { peers: [...outcomes].map(([id, { error }]) => `${hexId(id)}: ${error}`) };
     if (kinds.every((kind) => kind === "damaged")) {
       this.#setState("no-healthy-peer");
-      this.#log("error", `this member cannot be repaired, since no other member has intact data; ${restore}`, fields);
+      const text = "this member cannot be repaired, since no other member has intact data";
+      this.#log("error", `${text}; ${damageAdvice["no-healthy-peer"].message}`, fields);
       if (!quarantine.refusesReads) this.#settleWaiting(undefined);
-      else if (quarantine.isOnlyVoter) this.#settleWaiting(`${quarantine.finding}; ${accept}, or ${restore}`);
+      else if (quarantine.isOnlyVoter)
+        this.#settleWaiting(`${quarantine.finding}; ${damageAdvice["only-voter"].message}`);
     } else if (kinds.every((kind) => kind === "damaged" || kind === "unsupported")) {
       this.#setState("unsupported");
       const text = "this member cannot be repaired, since its healthy peers are Go etcd or an earlier release";
-      this.#log("error", `${text}; ${replace}; ${guide}`, fields);
+      this.#log("error", `${text}; ${damageAdvice.unsupported.message}`, fields);
     } else {
       const hasFailed = kinds.includes("failed");
       const isOverdue = clock.now() - this.#beganMs >= quietMs;
       // Members that have all started without their databases cannot ask each other, and so only ever wait.
       this.#setState("waiting", { isBlocked: isOverdue && !hasFailed });
       if (!isOverdue && !hasFailed) return;
-      const advice = `if none will, ${replace} or, without a quorum, ${restore}`;
+      const advice = `if none will, ${damageAdvice.waiting.message}`;
       this.#log("warn", `no member has sent a copy of the database yet; ${advice}`, fields);
     }
   }
@@ -246,7 +243,7 @@ export class Repairer {
       if (!installer.isPaused) return this.#watchBacklog(metrics.walWriteBytes);
       if (metrics.walWriteBytes - bytesWhenApplying <= backlogBytesMax) return this.#watchBacklog(bytesWhenApplying);
       const reason = `${backlogBytesMax} bytes of entries wait for a repair that has not finished`;
-      this.#ports.failed(new Error(`${quarantine.finding}; ${reason}; ${guide}`));
+      this.#ports.failed(new Error(`${quarantine.finding}; ${reason}; see docs/operations/corruption.md`));
     });
   }
 

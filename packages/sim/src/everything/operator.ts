@@ -175,8 +175,9 @@ export class Operator {
       nodes.find(({ name, memberId }) => new RegExp(`\\b(${name}|${memberId?.toString(16)})\\b`).test(where));
     const survivor = named(site.present, /start a new cluster from (\S+)/.exec(text)?.[1] ?? "");
     if (survivor !== undefined) return () => this.#force(survivor);
-    if (/restore a backup|or a backup if it loses less/i.test(text) && site.situation.hasBackup)
-      return () => this.restore(this.#random).then(() => "wait");
+    const restores =
+      /restore a backup/i.test(text) || commands.some((each) => each.startsWith("etcdutl snapshot restore"));
+    if (restores && site.situation.hasBackup) return () => this.restore(this.#random).then(() => "wait");
     if (/a snapshot has replaced the other version/.test(text) && site.canary.wrong.length === site.members.length)
       return () => this.#rewrite();
     if (/move the database away/.test(text) && site.canary.wrong.length > 0)

@@ -1,12 +1,9 @@
 /** The error for a database whose rows are not those that were written to it. */
 
+import { damageAdvice } from "@etcd-ts/api/internal";
 import { readMain, readSub } from "@etcd-ts/store/internal/rows";
 import { type DatabaseDamage, tableNames } from "../../database.js";
 import { withAdvice } from "../recovery-advice.js";
-
-const recovery =
-  'if the other members have a quorum, replace this member ("etcdctl member replace"); otherwise restore a backup ' +
-  '("etcdutl snapshot restore"), or save what is intact ("etcdutl salvage"); see docs/operations/corruption.md';
 
 export class DatabaseDamagedError extends Error implements DatabaseDamage {
   override readonly name = "DatabaseDamagedError";
@@ -16,7 +13,7 @@ export class DatabaseDamagedError extends Error implements DatabaseDamage {
   readonly finding: string;
 
   constructor(path: string, finding: string, options?: ErrorOptions) {
-    super(withAdvice(`database file ${path} is damaged: ${finding}`, recovery), options);
+    super(withAdvice(`database file ${path} is damaged: ${finding}`, damageAdvice.unknown.message), options);
     this.path = path;
     this.finding = finding;
   }
