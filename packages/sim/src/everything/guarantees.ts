@@ -141,16 +141,15 @@ export const guarantees: readonly Guarantee[] = [
     fault: "`--force-new-cluster` is left in a member's settings, and the member restarts",
     outcome: "survived",
     condition:
-      "The members must run with `--join`. The member ignores the flag if it reaches enough voters for a quorum as it starts. Otherwise the restart can be a forced start.",
+      "The members must run with `--join`. The member ignores the flag if it reaches enough voters for a quorum as it starts. If it is cut off from them, and the flag [has not acted before](operations/automatic-membership.md#without-a-quorum), it makes itself a cluster of one. So remove the flag.",
     incidents: ["leftover-force"],
     when: hasSpareVoter,
   },
   {
-    fault:
-      "Another cluster uses the same `--join` secret, CA or backup store, has a member's address, or began as a copy with a forced start",
+    fault: "Another cluster, such as a test cluster, can reach yours or shares its backup store",
     outcome: "survived",
     condition:
-      "The members must run with `--join`, and the two clusters must have [different names](operations/automatic-membership.md#several-clusters) (`--initial-cluster-token`). Your cluster then loses no member, no write and not its quorum. Lease renewals can fail while [DNS gives the other cluster's address for your leader](operations/network.md#when-the-leaders-url-leads-to-another-server).",
+      "The members must run with `--join`, and the two clusters must have [different names](operations/automatic-membership.md#several-clusters) (`--initial-cluster-token`). Your cluster then keeps its members, its writes and its quorum. That holds even if the other one has the same `--join` secret or CA, or has taken over a member's address. It also holds if the other one began as a copy of yours with a forced start. Lease renewals can fail while [DNS gives the other cluster's address for your leader](operations/network.md#when-the-leaders-url-leads-to-another-server).",
     incidents: ["neighbour"],
     when: (now) => now.joins && isIntact(now),
   },
@@ -169,7 +168,7 @@ export const guarantees: readonly Guarantee[] = [
     when: mayRestore,
   },
   {
-    fault: "A tenant exceeds its quota",
+    fault: "A client exceeds a [quota](operations/quotas.md) on a prefix or a user",
     outcome: "refused",
     condition:
       "Each member checks the quota by itself. Writes that arrive at several members at once can together exceed it.",
@@ -196,7 +195,7 @@ export const guarantees: readonly Guarantee[] = [
     fault: "A majority of the volumes is lost",
     outcome: "refused",
     condition:
-      "No write succeeds until an operator does a [forced start](operations/doctor.md#without-a-quorum) of a surviving member. That keeps only the writes which this member has recorded as committed. If it has crashed too, the writes of its last second may be lost although it had received them.",
+      "No write succeeds until an operator does a [forced start](operations/doctor.md#without-a-quorum) of a surviving member. That keeps only the writes which this member knows to be committed. A member saves that knowledge later than the writes themselves. So if the survivor has crashed too, it may drop the writes of its last second, although they are in its WAL.",
     incidents: ["lose-quorum"],
     when: (now) => hasSpareVoter(now) && now.losses < lossesMax,
   },
@@ -220,7 +219,7 @@ export const guarantees: readonly Guarantee[] = [
     fault: "A member starts as an old copy of itself, as after the rollback of its volume",
     outcome: "detected later",
     condition:
-      "With `--join`, this is found when it reaches another member. Until then, a copy from a time when it was the sole voter serves its old data. If the cluster still lists the copy's member id, the copy may pass for a member that lags. Writes that only this member and the leader had can then be lost.",
+      "With `--join`, the member finds out when it reaches another member. If the copy is from a time when it was the sole voter, it serves its old data until then. One case [may never be found](#faults-that-are-not-covered): if the cluster still lists the copy's member id, the copy looks like a member that merely lags. Writes that only this member and the leader had can then be lost.",
     incidents: ["old-copy"],
     when: hasSpareVoter,
   },
