@@ -17,6 +17,7 @@ export {
   nameOf,
   type Probe,
   type RepairState,
+  type ReplicaView,
   type ReportedMember,
   type Rival,
   viewsIn,
@@ -31,6 +32,7 @@ export {
   type QuotaUse,
   quorumOf,
   quotaShareMax,
+  replicaLagSecondsMax,
   type SevereKind,
   syncSecondsMax,
 } from "./diagnosis/findings.js";

@@ -458,7 +458,10 @@ const table = {
   ),
   memberName: both("Name", "名称"),
   peerAddress: both("Peer URL", "供其他成员连接的地址"),
-  asLearner: both("As a learner, to be promoted later", "先作为 learner，之后再设为投票成员"),
+  asLearner: both(
+    "As a learner, to be promoted later or to run as a replica",
+    "作为 learner，之后设为投票成员或作为副本运行",
+  ),
   startMember: both("Now start it", "现在启动它"),
   startMemberHow: both(
     "On its machine, with an empty data directory and the certificates that your members use:",

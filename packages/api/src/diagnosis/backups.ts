@@ -49,6 +49,8 @@ function memberFindings(state: ClusterState, member: ReportedMember): readonly B
 function differences(state: ClusterState, setting: "store" | "recipients", flag: string): readonly BackupFinding[] {
   const byValue = new Map<string, readonly ReportedMember[]>();
   for (const member of state.members) {
+    // A replica never leads, so its settings do not change where the leader's backups go.
+    if (member.probe.view?.replica !== undefined) continue;
     const value = member.probe.view?.backup?.settings?.[setting];
     if (value !== undefined) byValue.set(value, [...(byValue.get(value) ?? []), member]);
   }

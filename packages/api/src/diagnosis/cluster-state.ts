@@ -41,6 +41,8 @@ export interface MemberView {
   readonly isDisputed?: boolean | undefined;
   /** Absent unless it is trying to replace its damaged database. */
   readonly repair?: RepairState | undefined;
+  /** Absent unless it is a learner that runs with `--replica`. */
+  readonly replica?: ReplicaView | undefined;
   /** Absent unless it takes backups. */
   readonly backup?: BackupView | undefined;
   /** The peers with which it has a working connection. */
@@ -48,6 +50,13 @@ export interface MemberView {
   readonly alarms: readonly Alarm[];
   /** Absent unless it runs with `--join`. */
   readonly autoMembership?: AutoMembershipView | undefined;
+}
+
+export interface ReplicaView {
+  /** How long its last linearizable read took, or for how long it has been trying to make one. */
+  readonly lagSeconds: number;
+  /** Set while it serves no clients for lack of this. */
+  readonly shortage?: "disk" | "memory" | undefined;
 }
 
 /** All figures count from the member's start. */

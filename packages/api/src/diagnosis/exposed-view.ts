@@ -4,7 +4,7 @@
  * Source: etcd server/etcdserver/raft.go (expvar `raft.status`), api/rafthttp/metrics.go, apply/metrics.go.
  */
 
-import type { MemberView } from "./cluster-state.js";
+import type { MemberView, ReplicaView } from "./cluster-state.js";
 
 interface RaftStatus {
   readonly id: string;
@@ -36,11 +36,20 @@ export function viewIn(variables: string, metrics: string): MemberView {
     isQuarantined: samples(metrics, "etcd_ts_quarantined").length > 0,
     ...(clusterSize > 0 ? { autoMembership: { clusterSize, steps: [] } } : {}),
     ...(samples(metrics, "etcd_ts_data_disputed").length > 0 && { isDisputed: true }),
+    ...(samples(metrics, "etcd_ts_is_replica").length > 0 && { replica: replicaIn(metrics) }),
     connected: samples(metrics, "etcd_network_active_peers").map((label) => decimal(label("Remote"))),
     alarms: samples(metrics, "etcd_debugging_server_alarms").map((label) => ({
       memberId: decimal(label("server_id")),
       kind: label("alarm_type") === "CORRUPT" ? "CORRUPT" : "NOSPACE",
     })),
+  };
+}
+
+function replicaIn(metrics: string): ReplicaView {
+  const resource = samples(metrics, "etcd_ts_replica_shortage")[0]?.("resource");
+  return {
+    lagSeconds: Number(/^etcd_ts_replica_lag_seconds (\S+)$/m.exec(metrics)?.[1] ?? 0),
+    shortage: resource === "disk" || resource === "memory" ? resource : undefined,
   };
 }
 

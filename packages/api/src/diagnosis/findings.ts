@@ -26,6 +26,9 @@ export type Finding =
   /** `share` of the quota that the database uses, 0 to 1. */
   | { readonly kind: "nearQuota"; readonly share: number }
   | { readonly kind: "behind"; readonly member: ReportedMember; readonly entries: number }
+  | { readonly kind: "replicaLagging"; readonly member: ReportedMember; readonly seconds: number }
+  /** A replica serves no clients for lack of `resource`. */
+  | { readonly kind: "replicaShort"; readonly member: ReportedMember; readonly resource: "disk" | "memory" }
   | BackupFinding
   | { readonly kind: "slowDisk" | "stalled"; readonly seconds: number };
 
@@ -60,6 +63,8 @@ export function isCurrent({ kind }: Finding): boolean {
 
 /** Followers are this far behind for a moment whenever much is written. */
 const entriesBehindMax = 5000;
+/** Clients commonly give a request five seconds. */
+export const replicaLagSecondsMax = 5;
 export const quotaShareMax = 0.8;
 /** A heartbeat interval: a slower fsync delays every write noticeably. */
 export const syncSecondsMax = 0.1;
@@ -121,15 +126,23 @@ function memberFindings(state: ClusterState, member: ReportedMember): readonly F
     if (!isReportedByPeer) findings.push({ kind: "disconnected", member, peer });
   }
   const entries = highestCommit(state) - view.appliedIndex;
-  if (entries > entriesBehindMax) findings.push({ kind: "behind", member, entries });
+  const { lagSeconds: seconds = 0, shortage: resource } = view.replica ?? {};
+  if (resource !== undefined) findings.push({ kind: "replicaShort", member, resource });
+  // Without a leader every replica lags, and that is a finding already.
+  if (seconds > replicaLagSecondsMax && leaderOf(state) !== undefined) {
+    findings.push({ kind: "replicaLagging", member, seconds });
+  } else if (entries > entriesBehindMax) findings.push({ kind: "behind", member, entries });
   return findings;
 }
 
-function resourceFindings({ alarms, lastHour }: ClusterState, status: QuotaUse | undefined): readonly Finding[] {
+function resourceFindings(state: ClusterState, status: QuotaUse | undefined): readonly Finding[] {
+  const { alarms, lastHour, members, servedBy } = state;
   const findings: Finding[] = [];
   const share = status === undefined || status.quotaBytes <= 0 ? 0 : status.sizeBytes / status.quotaBytes;
   const isFull = alarms.some(({ kind }) => kind === "NOSPACE");
-  if (share >= quotaShareMax && !isFull) findings.push({ kind: "nearQuota", share });
+  // A replica's quota refuses no write.
+  const isReplica = members.some(({ id, probe }) => id === servedBy && probe.view?.replica !== undefined);
+  if (share >= quotaShareMax && !isFull && !isReplica) findings.push({ kind: "nearQuota", share });
   const sync = median(lastHour?.logSync ?? []);
   if (sync > syncSecondsMax) findings.push({ kind: "slowDisk", seconds: sync });
   const delay = Math.max(0, ...recent(lastHour?.loopDelay ?? []));

@@ -137,7 +137,7 @@ function quorumSteps(context: RemedyContext, needed: number): readonly Step[] {
   const down = state.members.filter((member) => !member.isLearner && !isUp(state, member));
   const restart = { text: restartAdvice(words, down, needed), commands: checks(context, down) };
   const survivor = bestSurvivor(state);
-  if (survivor === undefined) return [restart];
+  if (survivor === undefined) return [restart, ...replicaSteps(context)];
   const name = survivor.name === "" ? variable("NAME") : shellWord(survivor.name);
   const known = context.commandLineOf?.(survivor);
   const directory = known === undefined ? variable("DATA_DIR") : shellWord(known.dataDir);
@@ -147,6 +147,18 @@ function quorumSteps(context: RemedyContext, needed: number): readonly Step[] {
   const commands = [`cp -a ${directory} ${copy}`, `etcd --force-new-cluster ${flags}`];
   const text = words.forceNewCluster(nameOf(survivor), { isAutomatic: hasAutoMembership(state) });
   return [restart, ...comparisonSteps(context, survivor), { text, commands }];
+}
+
+/** No voter responds, but a replica may have nearly all of the data. */
+function replicaSteps(context: RemedyContext): readonly Step[] {
+  const applied = ({ probe }: ReportedMember): number => probe.view?.appliedIndex ?? 0;
+  const [replica] = context.state.members
+    .filter(({ probe: { view } }) => view?.replica !== undefined && !view.isQuarantined)
+    .sort((a, b) => applied(b) - applied(a));
+  if (replica === undefined) return [];
+  const [url] = replica.clientUrls;
+  const save = `${etcdctlAt(context, url === undefined ? variable("ENDPOINTS") : shellWord(url))} snapshot save replica.db`;
+  return [{ text: context.words.recoverFromReplica(nameOf(replica)), commands: [save] }];
 }
 
 /** Only members that may still have their data can bring the quorum back. */

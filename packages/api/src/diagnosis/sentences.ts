@@ -54,6 +54,10 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
       return words.foundNearQuota(`${Math.round(finding.share * 100)}%`);
     case "behind":
       return words.foundBehind(name, String(finding.entries));
+    case "replicaLagging":
+      return words.foundReplicaLagging(name, Math.round(finding.seconds));
+    case "replicaShort":
+      return (finding.resource === "disk" ? words.foundReplicaDisk : words.foundReplicaMemory)(name);
     case "backupLagging":
       return words.foundBackupLagging(name, Math.round(finding.seconds));
     case "backupNotRestored":

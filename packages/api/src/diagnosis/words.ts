@@ -46,6 +46,14 @@ export const diagnosisWords = {
   foundNearQuota: (share: string): string =>
     `The database uses ${share} of its quota. At 100% the cluster refuses writes.`,
   foundBehind: (member: string, entries: string): string => `${member} is ${entries} log entries behind.`,
+  foundReplicaLagging: (member: string, seconds: number): string =>
+    `The replica ${member} is ${seconds} s behind the leader, so its clients wait or fail. Check its connection to the leader, its disk and its CPU.`,
+  foundReplicaDisk: (member: string): string =>
+    `The replica ${member} is short of disk space, so it serves no clients. Free some space or enlarge its disk, and it serves again by itself.`,
+  foundReplicaMemory: (member: string): string =>
+    `The replica ${member} is short of memory, so it serves no clients. Give it more (the container's limit, or --memory-limit-bytes), or delete keys and compact.`,
+  recoverFromReplica: (member: string): string =>
+    `Only if all voters are lost for good: keep the replica ${member} running, save its snapshot, and restore a new cluster from that (docs/operations/zones.md). Writes that had not reached it are lost.`,
   foundBackupLagging: (member: string, seconds: number): string =>
     `The continuous backup of ${member} is ${seconds} s behind, and may not be restorable. Check its log and the backup store.`,
   foundBackupNotCurrent: (member: string, history: string): string =>

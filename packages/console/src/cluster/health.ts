@@ -88,7 +88,7 @@ export class Health {
   #noteServingMember({ members, servedBy }: ClusterState, status: MemberStatus | undefined): void {
     const own = members.find(({ id }) => id === servedBy);
     this.#api.isLeaderless = (status?.leaderId ?? own?.probe.view?.leader) === "0";
-    this.#api.isLearner = own?.isLearner === true;
+    this.#api.isLearner = own?.isLearner === true && own.probe.view?.replica === undefined;
   }
 
   #merged(report: ClusterReport, { status, listed, lastHour }: Extras): ClusterState {

@@ -1,7 +1,7 @@
 /** Every member as it sees itself: its role, its connections, and how far its log goes. */
 
 import type { ClusterState, ReportedMember } from "@etcd-ts/api/internal";
-import { highestCommit, isUp, leaderOf } from "@etcd-ts/api/internal";
+import { formatMoment, highestCommit, isUp, leaderOf } from "@etcd-ts/api/internal";
 import { formatBuild } from "@etcd-ts/api/internal/build";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
@@ -88,6 +88,7 @@ function roleOf({ member, state }: RowProps): keyof Words["roles"] {
   if (kind === "failed") return "unresponsive";
   if (view?.isQuarantined) return "quarantined";
   if (view?.leader === "0" || leaderOf(state) === undefined) return "leaderless";
+  if (view?.replica !== undefined) return "replica";
   return member.id === leaderOf(state) ? "leader" : member.isLearner ? "learner" : "follower";
 }
 
@@ -108,6 +109,9 @@ function MemberCells({ member, state }: RowProps): JSX.Element {
       </th>
       <td data-label={words.role}>
         <span class={`role ${role}`}>{words.roles[role]}</span>
+        {probe.view?.replica !== undefined && (
+          <div class="hint">{words.replicaLag(formatMoment(probe.view.replica.lagSeconds))}</div>
+        )}
         {probe.view?.repair !== undefined && (
           <div class="hint probe-error">{words.repairStates[probe.view.repair]}</div>
         )}

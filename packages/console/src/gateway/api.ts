@@ -100,7 +100,7 @@ export class Api {
   readonly slots: StreamSlots;
   /** While the member has no leader, ranges are serializable: they read its own data, which may be stale. */
   isLeaderless = false;
-  /** A learner serves serializable ranges only. */
+  /** A learner that is no replica serves serializable ranges only. */
   isLearner = false;
   #writes = new AbortController();
 

@@ -175,6 +175,29 @@ export const healthWords = {
     (share) => `数据库已占用配额的 ${share}。达到 100% 后集群将不再接受写入。`,
   ),
   foundBehind: both(english.foundBehind, (member, entries) => `${member} 的日志落后 ${entries} 条。`),
+  foundReplicaLagging: both(
+    english.foundReplicaLagging,
+    (member, seconds) =>
+      `副本 ${member} 落后 leader ${seconds} 秒，其客户端的请求会等待或失败。请检查它与 leader 的连接、磁盘和 CPU。`,
+  ),
+  foundReplicaDisk: both(
+    english.foundReplicaDisk,
+    (member) => `副本 ${member} 的磁盘空间不足，已停止为客户端服务。请释放空间或扩大磁盘，之后它会自动恢复服务。`,
+  ),
+  foundReplicaMemory: both(
+    english.foundReplicaMemory,
+    (member) =>
+      `副本 ${member} 的内存不足，已停止为客户端服务。请增加内存（容器的限额或 --memory-limit-bytes），或者删除键并压缩历史。`,
+  ),
+  recoverFromReplica: both(
+    english.recoverFromReplica,
+    (member) =>
+      `仅当所有投票成员都已永久丢失：保持副本 ${member} 运行，保存它的快照，并用该快照恢复出新的集群（docs/operations/zones.md）。尚未到达该副本的写入会丢失。`,
+  ),
+  replicaLag: both(
+    (time: string) => `lag ${time}`,
+    (time) => `延迟 ${time}`,
+  ),
   foundBackupLagging: both(
     english.foundBackupLagging,
     (member, seconds) => `${member} 的持续备份已落后 ${seconds} 秒，且可能无法恢复。请查看其日志，并检查备份存储。`,
@@ -304,6 +327,7 @@ export const healthWords = {
       leader: "Leader",
       follower: "Follower",
       learner: "Learner",
+      replica: "Replica",
       leaderless: "Has no leader",
       unstarted: "Not started yet",
       quarantined: "Quarantined",
@@ -314,6 +338,7 @@ export const healthWords = {
       leader: "Leader",
       follower: "Follower",
       learner: "Learner",
+      replica: "副本",
       leaderless: "没有 leader",
       unstarted: "尚未启动",
       quarantined: "数据损坏，已隔离",

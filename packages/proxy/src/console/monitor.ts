@@ -170,7 +170,8 @@ function viewOf(result: EndpointProbe | undefined): MemberView | undefined {
 function rankOf(result: EndpointProbe | undefined): number {
   const view = viewOf(result);
   if (view === undefined) return 0;
-  if (result?.isLearner || view.isQuarantined) return 1;
+  const isServingReplica = view.replica !== undefined && view.replica.shortage === undefined;
+  if ((result?.isLearner && !isServingReplica) || view.isQuarantined) return 1;
   return view.leader === "0" ? 2 : view.leader === view.id ? 4 : 3;
 }
 

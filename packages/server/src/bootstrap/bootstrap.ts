@@ -278,6 +278,7 @@ function settingsOf(config: MemberConfig, memberLimits: MemberLimits = {}): Memb
     hastensFirstElection: config.initialElectionTickAdvance,
     preVote: config.preVote,
     replica: config.replica,
+    maxLearners: config.maxLearners,
   };
 }
 

@@ -34,6 +34,7 @@ export function trackMemberView(member: Member): () => MemberView {
       isQuarantined: member.quarantine.isActive,
       isDisputed: member.quarantine.data.isDisputed,
       repair: member.quarantine.repairState,
+      replica: member.learner.view,
       backup: backupView(member),
       autoMembership: member.autoMembership?.(),
       connected: peers.filter(({ id }) => isActive(id)).map(({ id }) => String(id)),

@@ -17,6 +17,7 @@ import { AppliedWaits } from "./applied-waits.js";
 import { Applier, type ConfChangeOutcome } from "./applier.js";
 import { Campaigns } from "./campaigns.js";
 import { confChangesBetween } from "./conf-difference.js";
+import { LeaderSilence } from "./leader-silence.js";
 import { Leadership } from "./leadership.js";
 import { LogRetention } from "./log-retention.js";
 import { ClientActivity } from "./pacing.js";
@@ -52,6 +53,7 @@ export class Consensus {
   readonly #retention: LogRetention;
   readonly #ticker: Ticker;
   readonly #campaigns: Campaigns;
+  readonly #silence: LeaderSilence;
   readonly #times: OperationTimes;
   readonly #timeline = new Timeline();
   readonly #clientActivity: ClientActivity;
@@ -78,6 +80,12 @@ export class Consensus {
       loop: this.#loop,
       applier: this.applier,
       leadership: this.leadership,
+    });
+    this.#silence = new LeaderSilence({
+      electionTicks: parts.settings.electionTicks,
+      isVoter: () => this.applier.confState.voters.includes(parts.memberId),
+      leader: () => parts.raft.lead,
+      forgetLeader: () => this.#loop.forgetLeader(),
     });
     this.#ticker = new Ticker(parts.clock, parts.settings.heartbeatMs, (idleMs) => this.#tick(idleMs));
   }
@@ -121,6 +129,11 @@ export class Consensus {
   /** The time of the last tick at which no leader was known, or its first entry was not applied. */
   get leaderlessAtMs(): number {
     return this.#leaderlessAtMs;
+  }
+
+  /** Whether this member has no vote, and has heard from no leader for an election timeout. */
+  get isCutOff(): boolean {
+    return this.#silence.isCutOff;
   }
 
   /** Proposals that wait for their result. */
@@ -198,6 +211,7 @@ export class Consensus {
     if (message.type === MessageType.heartbeatResp) this.leadership.followerResponded(message);
     else if (message.type === MessageType.prop) this.leadership.proposalForwarded();
     this.#loop.step(message);
+    this.#silence.received(message);
     if (message.type === MessageType.preVote) this.#campaigns.preVoteRequested(message);
   }
 
@@ -451,6 +465,7 @@ export class Consensus {
     // Reads tick first: if their round has timed out, the loop's tick then starts the next one.
     this.#reads.tick();
     this.#loop.tick();
+    this.#silence.tick();
     this.#campaigns.headStart.ticked();
     const now = this.#parts.clock.now();
     this.#appliedWaits.tick(now);

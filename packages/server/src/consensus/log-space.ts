@@ -28,6 +28,11 @@ const reserveBytesMax = 64 << 20;
 const commitWaitMsMax = 30_000;
 const quietMs = 60_000;
 
+/** The free space below which writes to the WAL wait. */
+export function logReserveBytes(walBytesMax: number): number {
+  return Math.min(walBytesMax, reserveBytesMax);
+}
+
 export class LogSpace {
   readonly #options: LogSpaceOptions;
   #uncheckedBytes = 0;
@@ -51,7 +56,7 @@ export class LogSpace {
   #isShort(bytes: number): boolean {
     const { walBytesMax, freeBytes } = this.#options;
     const free = Number.isFinite(walBytesMax) ? freeBytes() : undefined;
-    return free !== undefined && free - bytes < Math.min(walBytesMax, reserveBytesMax);
+    return free !== undefined && free - bytes < logReserveBytes(walBytesMax);
   }
 
   async #makeRoom(bytes: number): Promise<void> {

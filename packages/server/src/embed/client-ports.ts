@@ -136,9 +136,11 @@ export class ClientPorts {
       times: (revisions) => JSON.stringify(revisionTimes(member.journal, revisions, env.clock.wallTime())),
       cluster: clusterSurvey(member, env.network),
       consoleQueue: member.share.scheduler.queues.console,
-      refusal: () => (this.#isServing ? this.#gate.refusal : quarantineReason),
+      refusal: () => (this.#isServing ? (this.#gate.refusal ?? member.learner.refusal) : quarantineReason),
       isServing: () => this.#isServing,
     });
+    // As in a quarantine, Go's client moves on only from a member that closes its connections.
+    member.learner.onChange(() => member.learner.refusal !== undefined && this.#server.dismissRefused());
     this.#metricsServer = new GrpcServer({
       services: new Map(),
       http: createMetricsHandler(parts),

@@ -27,7 +27,7 @@ export interface MemoryQuotaParts {
   readonly logger: Logger;
   readonly mvcc: Pick<Mvcc, "compactedShare" | "indexBytes">;
   readonly lessor: Pick<Lessor, "sizeBytes">;
-  readonly quota: Pick<Quota, "isOutOfMemory">;
+  readonly quota: Pick<Quota, "isEnforced" | "isOutOfMemory">;
   readonly metrics: { memoryQuotaBytes: number; memoryQuotaUsedBytes: number };
 }
 
@@ -98,7 +98,8 @@ export class MemoryQuota {
     const isExceeded = !this.#fits(leaseBytes, quotaBytes) || leaseBytes >= leaseQuotaBytes;
     if (isExceeded === quota.isOutOfMemory) return;
     quota.isOutOfMemory = isExceeded;
-    logger.log(isExceeded ? "warn" : "info", isExceeded ? exceededMessage : "memory is below its quota again", {
+    const warning = quota.isEnforced() ? exceededMessage : exceededOnLearnerMessage;
+    logger.log(isExceeded ? "warn" : "info", isExceeded ? warning : "memory is below its quota again", {
       "index-bytes": this.#indexBytes,
       "lease-bytes": leaseBytes,
       "quota-bytes": quotaBytes,
@@ -120,6 +121,7 @@ export class MemoryQuota {
   }
 }
 
+const exceededOnLearnerMessage = "memory quota exceeded; a learner raises no alarm: give it more memory";
 const exceededMessage =
   "memory quota exceeded; writes are refused with the NOSPACE alarm: delete keys and compact, or give the member " +
   "more memory, then run `etcdctl alarm disarm`";

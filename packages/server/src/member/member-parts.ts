@@ -45,6 +45,8 @@ export interface MemberSettings extends ConsensusSettings {
   readonly warningUnaryRequestMs: number;
   /** @internal The value of `--replica`. */
   readonly replica?: boolean | undefined;
+  /** @internal The value of `--max-learners`, for the metrics. */
+  readonly maxLearners?: number;
 }
 
 /** A request to promote a learner to a voter. */

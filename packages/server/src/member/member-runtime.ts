@@ -7,6 +7,8 @@ import type { InternalField } from "@etcd-ts/api";
 import { WatchHub } from "@etcd-ts/store";
 import type { Authentication } from "../auth/authentication.js";
 import { Consensus } from "../consensus/consensus.js";
+import { walBytesLimit } from "../consensus/log-keeper.js";
+import { logReserveBytes } from "../consensus/log-space.js";
 import type { ConsensusPorts } from "../consensus/ports.js";
 import type { ProposalDone } from "../consensus/proposals.js";
 import type { AutoCompactor } from "../maintenance/auto-compactor.js";
@@ -25,6 +27,7 @@ import { WriteQueue } from "../scheduler/write-queue.js";
 import { AppliedEntries } from "./applied-entries.js";
 import { ExpiryClock } from "./expiry-clock.js";
 import { FlushQueue } from "./flush-queue.js";
+import { LearnerMonitor } from "./learner-monitor.js";
 import type { Leases } from "./leases.js";
 import { MemberDatabase } from "./member-database.js";
 import type { MemberParts } from "./member-parts.js";
@@ -55,6 +58,7 @@ export class MemberRuntime {
   readonly authentication: Authentication;
   readonly requests: Requests;
   readonly leases: Leases;
+  readonly learner: LearnerMonitor;
   readonly #parts: MemberParts;
   readonly #listener: RuntimeListener;
   readonly #entries: AppliedEntries;
@@ -123,6 +127,8 @@ export class MemberRuntime {
     };
     this.authentication = makeAuthentication(wiring, propose);
     this.#memoryQuota = parts.memoryLimits && new MemoryQuota(parts, parts.memoryLimits);
+    parts.quota.isEnforced = () => parts.membership.member(parts.memberId)?.isLearner === false;
+    this.learner = this.#makeLearnerMonitor();
     this.requests = this.#makeRequests();
     this.leases = makeLeases(wiring);
     this.#leaseLoop = makeLeaseLoop(wiring, (id, revision) => this.#listener.leaseExpired(id, revision));
@@ -194,6 +200,7 @@ export class MemberRuntime {
         this.lastHour.ticked(now);
         this.database.updateCheckpoint();
         this.#memoryQuota?.update();
+        this.learner.tick(now);
         this.database.journal.noteTime(this.#parts.clock.wallTime());
       },
       eventsTotal: () => this.watchHub.eventsTotal,
@@ -241,6 +248,23 @@ export class MemberRuntime {
       raiseCorrupt: (done) => this.ownRequests.raiseCorrupt(memberId, done),
       avoidLeadership: (avoids) => this.#parts.raft.avoidLeadership(avoids),
       stepDown: () => this.#parts.raft.stepDown(),
+    });
+  }
+
+  #makeLearnerMonitor(): LearnerMonitor {
+    const { clock, logger, memberId, membership, quota, settings, wal } = this.#parts;
+    return new LearnerMonitor({
+      ...{ clock, logger },
+      hasFlag: settings.replica === true,
+      // The WAL may fill a small disk up to its own reserve again and again, and that is no shortage.
+      diskReserveBytes: logReserveBytes(walBytesLimit(settings)) / 2,
+      isLearner: () => membership.member(memberId)?.isLearner,
+      isCutOff: () => this.consensus.isCutOff,
+      isOverQuota: () => !quota.fits(this.database.backend, 0),
+      isOutOfMemory: () => quota.isOutOfMemory,
+      diskFreeBytes: () =>
+        Math.min(...[wal.freeBytes(), this.database.database.diskFreeBytes()].filter((bytes) => bytes !== undefined)),
+      linearizableRead: (done) => this.consensus.linearizableRead(done),
     });
   }
 

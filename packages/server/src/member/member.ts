@@ -45,6 +45,7 @@ import type { DatabaseDamagedError } from "../storage/checksums/damage.js";
 import type { ImageMaker } from "../storage/snapshot/image-maker.js";
 import type { StateJournal } from "../storage/state-journal.js";
 import type { FlushQueue } from "./flush-queue.js";
+import type { LearnerMonitor } from "./learner-monitor.js";
 import type { Leases } from "./leases.js";
 import type { MemberDatabase } from "./member-database.js";
 import { MemberHeaders } from "./member-headers.js";
@@ -87,6 +88,8 @@ export class Member {
   readonly requests: Requests;
   /** @internal */
   readonly retries: Retries;
+  /** @internal */
+  readonly learner: LearnerMonitor;
   /** Called on the leader with the revision after the revoke. */
   onLeaseExpired: ((id: bigint, revision: number) => void) | undefined;
   onTxnRan: ((call: ServerCall, succeeded: boolean) => void) | undefined;
@@ -136,6 +139,7 @@ export class Member {
     this.authentication = runtime.authentication;
     this.requests = runtime.requests;
     this.leases = runtime.leases;
+    this.learner = runtime.learner;
     this.share = new TurnShare(this.scheduler);
     this.headers = new MemberHeaders(parts, () => this.appliedTerm);
     this.ids = this.#consensus.ids;
@@ -244,9 +248,9 @@ export class Member {
     return this.membership.member(this.memberId)?.isLearner ?? false;
   }
 
-  /** @internal Whether this member is a learner that serves clients. */
+  /** @internal Whether this member is a learner that was started to serve clients. */
   get isReplica(): boolean {
-    return this.settings.replica === true && this.isLearner;
+    return this.learner.isReplica;
   }
 
   get committedIndex(): number {

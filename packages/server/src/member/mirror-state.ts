@@ -1,10 +1,12 @@
 /** Brings the metrics up to date that mirror a member's state; to be called before a scrape. */
 
+import { limits } from "@etcd-ts/api";
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
 import type { WatchHub } from "@etcd-ts/store";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import type { Quarantine } from "../quarantine/quarantine.js";
 import { serverVersion } from "../version.js";
+import type { LearnerMonitor } from "./learner-monitor.js";
 import type { Live, MemberParts } from "./member-parts.js";
 
 export interface MirroredMember
@@ -15,6 +17,7 @@ export interface MirroredMember
   readonly leader: bigint;
   readonly isLeader: boolean;
   readonly isLearner: boolean;
+  readonly learner: Pick<LearnerMonitor, "view">;
   readonly committedIndex: number;
   readonly appliedIndex: number;
   readonly proposalsPending: number;
@@ -30,6 +33,11 @@ export function mirrorState(member: MirroredMember, metrics: MemberMetrics): voi
   metrics.hasLeader = member.leader === 0n ? 0 : 1;
   metrics.isLeader = member.isLeader ? 1 : 0;
   metrics.isLearner = member.isLearner ? 1 : 0;
+  metrics.maxLearners = settings.maxLearners ?? limits.maxLearners;
+  const replica = member.learner.view;
+  metrics.isReplica = replica === undefined ? 0 : 1;
+  metrics.replicaLagSeconds = replica?.lagSeconds ?? 0;
+  metrics.replicaShortage = replica?.shortage ?? "";
   metrics.proposalsCommitted = member.committedIndex;
   metrics.proposalsApplied = member.appliedIndex;
   metrics.proposalsPending = member.proposalsPending;

@@ -31,6 +31,7 @@ export function memberProbe(member: Member, isServingClients: () => boolean = ()
     serializableRead: () => Promise.resolve(undefined),
     linearizableRead: () =>
       new Promise((resolve) => {
+        if (member.learner.refusal !== undefined) return resolve(member.learner.refusal);
         member.linearizableRead((refusal) => {
           if (refusal !== undefined) return resolve(textOf(refusal));
           resolve(isServingClients() ? undefined : notServing);

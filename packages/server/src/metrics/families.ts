@@ -322,6 +322,19 @@ export const families: readonly Family[] = [
     "Connections refused at the connection limit, or at the limit for one address.",
     (m) => m.connectionsRefused,
   ),
+  gauge("etcd_ts_max_learners", "The value of --max-learners.", (m) => m.maxLearners),
+  gauge("etcd_ts_is_replica", "Whether this member is a learner that was started with --replica.", (m) => m.isReplica),
+  gauge(
+    "etcd_ts_replica_lag_seconds",
+    "How long this replica takes to catch up with the leader, measured every second. It grows while the replica is cut off.",
+    (m) => m.replicaLagSeconds,
+  ),
+  fact(
+    "etcd_ts_replica_shortage",
+    "resource",
+    "1 while this replica serves no clients because it is short of disk or memory.",
+    (m) => m.replicaShortage,
+  ),
   gauge("etcd_ts_quarantined", "1 while this member refuses to serve its data as corrupt.", (m) => m.quarantined),
   gauge(
     "etcd_ts_data_confirmed",

@@ -98,6 +98,14 @@ export class MemberMetrics {
   hasLeader = 0;
   isLeader = 0;
   isLearner = 0;
+  /** @internal */
+  maxLearners = 0;
+  /** @internal */
+  isReplica = 0;
+  /** @internal */
+  replicaLagSeconds = 0;
+  /** @internal */
+  replicaShortage = "";
   leaderChanges = 0;
   /** The label is the reason. */
   readonly learnerPromoteFailures: LabelledNumbers = new LabelledNumbers();

@@ -7,7 +7,7 @@
  */
 
 import { kv } from "@etcd-ts/api";
-import type { MethodHandler, ServerCall, ServiceTable, StreamReceiver } from "@etcd-ts/grpc";
+import { type MethodHandler, type ServerCall, type ServiceTable, StatusCode, type StreamReceiver } from "@etcd-ts/grpc";
 import type { ByteBudget } from "@etcd-ts/grpc/internal";
 import type { Authentication } from "../auth/authentication.js";
 import type { Clock, Logger } from "../env.js";
@@ -39,6 +39,8 @@ export interface AdmittingMember {
   readonly isLearner: boolean;
   /** A replica is a learner that serves what a voter serves. */
   readonly isReplica?: boolean;
+  /** Its `refusal` is set while a replica is short of disk space or memory. */
+  readonly learner?: { readonly refusal: string | undefined };
   readonly quarantine?: QuarantineState;
   readonly electionTimeoutMs: number;
 }
@@ -142,9 +144,11 @@ export class Admission {
     if (isQuarantined(this.#member.quarantine, context.call.path)) return "corrupt";
     if (rule === undefined) return undefined;
     const { learner, access } = rule;
-    const isRestricted = this.#member.isLearner && this.#member.isReplica !== true;
-    if (isRestricted && learner !== "serves" && !(learner === "serializable" && isSerializable(request))) {
-      return "notSupportedForLearner";
+    if (this.#member.isLearner && learner !== "serves") {
+      const message = this.#member.learner?.refusal;
+      if (message !== undefined) return { code: StatusCode.unavailable, message };
+      const isServed = this.#member.isReplica === true || (learner === "serializable" && isSerializable(request));
+      if (!isServed) return "notSupportedForLearner";
     }
     if (requiresLeader(context.call) && this.#member.leader === 0n && !this.#member.isChangingLeader) return "noLeader";
     return access === "user" || access === "root" ? this.#member.requests.refusalTo(context, access) : undefined;

@@ -38,7 +38,8 @@ export function memberServices(member: Member, health: HealthService, options: S
   const meter = new LoadMeter(member);
   const listeners = [new SlowCalls(member.clock, member.slow), checks, meter, ...(options.listeners ?? [])];
   const updateHealth = (): void =>
-    health.setRefusing(member.quarantine.isActive || (member.isLearner && !member.isReplica));
+    health.setRefusing(member.quarantine.isActive || (member.isLearner && !member.learner.isServing));
+  member.learner.onChange(updateHealth);
   member.quarantine.onChange(updateHealth);
   member.onMembershipChanged = updateHealth;
   updateHealth();

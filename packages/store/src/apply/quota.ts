@@ -43,6 +43,8 @@ export function costOfLeaseGrant(_request: LeaseGrantRequest): number {
 export class Quota {
   /** Set while the member has no memory for more keys or leases. */
   isOutOfMemory = false;
+  /** @internal A member without a vote enforces no quota: the voters decide what the cluster accepts. */
+  isEnforced: () => boolean = () => true;
   readonly #limitBytes: number;
 
   /** `quotaBytes` as `--quota-backend-bytes`: 0 = 2 GiB, negative = none. */
@@ -54,6 +56,11 @@ export class Quota {
   /** Whether a request of this cost still fits. One that costs nothing always does. */
   allows(backend: Backend, cost: number): boolean {
     if (cost === 0) return true;
-    return !this.isOutOfMemory && (backend.dataBytes?.() ?? backend.sizeInUseBytes()) + cost < this.#limitBytes;
+    return (!this.isOutOfMemory && this.fits(backend, cost)) || !this.isEnforced();
+  }
+
+  /** @internal Whether the data and so many more bytes are within the storage quota. */
+  fits(backend: Backend, cost: number): boolean {
+    return (backend.dataBytes?.() ?? backend.sizeInUseBytes()) + cost < this.#limitBytes;
   }
 }
