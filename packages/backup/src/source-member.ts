@@ -17,6 +17,7 @@ import { watchMember } from "./watch-member.js";
 export interface BackupSource {
   readonly clusterId: bigint;
   readonly memberId: bigint;
+  /** False for a replica, which serves what a voter serves. */
   readonly isLearner: boolean;
   /**
    * Whether a quorum confirmed that the member had every acknowledged write. If not, the backup is of a state that the
@@ -64,7 +65,8 @@ export class SourceMember {
   /** The client has one endpoint. */
   static async open(client: EtcdClient, options: SourceOptions): Promise<SourceMember> {
     const { signal, timeoutMs } = options;
-    const { header, isLearner, dbSize } = await client.maintenance.status({ signal, timeoutMs });
+    const { header, dbSize, ...status } = await client.maintenance.status({ signal, timeoutMs });
+    const isLearner = status.isLearner && !(await client.servesClients({ signal, timeoutMs }));
     const isCurrent = !isLearner && (await catchUp(client, Math.min(quorumWaitMsMax, timeoutMs / 3), signal));
     const source = { clusterId: header.clusterId, memberId: header.memberId, isLearner, isCurrent };
     return new SourceMember(client, source, options, dbSize);

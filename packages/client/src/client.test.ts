@@ -7,10 +7,24 @@ import { ScriptedServer } from "./testing/scripted-server.js";
 
 const header = { clusterId: 1n, revision: 5 };
 
+it("stays on a replica that it was given", async () => {
+  const server = new ScriptedServer();
+  const setEndpoints = vi.spyOn(server.transport, "setEndpoints");
+  const [given] = server.client.endpoints;
+  const voter = { id: 1n, name: "voter", clientUrls: ["a"] };
+  const replica = { id: 2n, name: "replica", isLearner: true, clientUrls: [`http://${given}`] };
+  const members = [voter, replica];
+  server.unary(cluster.memberList, { header: { memberId: 2n }, members }, { header: { memberId: 1n }, members });
+  await server.client.syncEndpoints();
+  expect(setEndpoints).not.toHaveBeenCalled();
+  await server.client.syncEndpoints();
+  expect(setEndpoints.mock.calls).toEqual([[["a", given]]]);
+});
+
 it("takes the endpoints of started voters from the cluster, and keeps its own if there are none", async () => {
   const server = new ScriptedServer();
   const setEndpoints = vi.spyOn(server.transport, "setEndpoints");
-  const others = [{ name: "learner", isLearner: true, clientUrls: ["c"] }, { clientUrls: ["d"] }];
+  const others = [{ id: 3n, name: "learner", isLearner: true, clientUrls: ["c"] }, { clientUrls: ["d"] }];
   const members = [{ name: "voter", clientUrls: ["a", "b"] }, ...others];
   server.unary(cluster.memberList, { header, members }, { header, members: others });
   await server.client.syncEndpoints();

@@ -10,9 +10,9 @@
  * the process alive only while a call or the next item of a loop is waited for, or a lease is being renewed.
  */
 
-import { isEtcdError } from "@etcd-ts/api";
+import { isEtcdError, kv } from "@etcd-ts/api";
 import { AuthClient } from "./auth.js";
-import { Caller, type Credentials } from "./caller.js";
+import { Caller, type CallOptions, type Credentials } from "./caller.js";
 import { ClusterClient } from "./cluster.js";
 import { ignored } from "./ignored-options.js";
 import { type Bytes, toBytes } from "./keys.js";
@@ -220,13 +220,34 @@ export class EtcdClient {
     this.#caller.transport.setEndpoints(endpoints);
   }
 
-  /** Takes the endpoints from the cluster: the client URLs of its started voters. */
+  /**
+   * Takes the endpoints from the cluster: the client URLs of its started voters. A client stays on a replica that it was
+   * given. It keeps the endpoints of learners, and changes nothing while a replica serves it.
+   */
   async syncEndpoints(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    const { members } = await this.cluster.memberList(options);
+    const { header, members } = await this.cluster.memberList(options);
+    const learners = members.filter(({ isLearner }) => isLearner);
+    // Only a replica responds as a learner, and its endpoint may be an address that it does not advertise.
+    if (learners.some(({ id }) => id === header.memberId)) return;
+    const addressOf = (url: string): string => url.replace(/^https?:\/\//, "");
+    const addresses = learners.flatMap(({ clientUrls }) => clientUrls.map(addressOf));
+    const kept = this.endpoints.filter((endpoint) => addresses.includes(addressOf(endpoint)));
     const endpoints = members
       .filter(({ name, isLearner }) => name !== "" && !isLearner)
       .flatMap(({ clientUrls }) => clientUrls);
-    if (endpoints.length > 0) this.setEndpoints(endpoints);
+    if (endpoints.length > 0) this.setEndpoints([...endpoints, ...kept]);
+  }
+
+  /** @internal False if the first endpoint is a learner that is no replica. It needs no quorum, and keeps its connection. */
+  async servesClients(options: CallOptions = {}): Promise<boolean> {
+    try {
+      // A transaction without operations is serializable.
+      await this.#caller.unary(kv.txn, {}, { repeatable: true, endpoint: this.endpoints[0] }, options);
+      return true;
+    } catch (error) {
+      if (isEtcdError(error) && error.reason === "notSupportedForLearner") return false;
+      throw error;
+    }
   }
 
   /** A client over a transport of the caller's own is `connected` until it is closed. */

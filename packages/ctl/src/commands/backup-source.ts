@@ -8,7 +8,7 @@ export interface Source {
   readonly client: EtcdClient;
 }
 
-/** `current` is a voter with a leader. */
+/** `current` is a voter or a replica with a leader. */
 export type SourceHealth = "current" | "responding" | "silent";
 
 export function sourcesOf({ endpoints, clientOf }: Connected): readonly Source[] {
@@ -37,7 +37,10 @@ export async function healthOf(
   call: { readonly timeoutMs: number; readonly signal?: AbortSignal },
 ): Promise<SourceHealth> {
   const status = await client.maintenance.status(call).catch(() => undefined);
-  if (status !== undefined) return status.leader !== 0n && !status.isLearner ? "current" : "responding";
+  if (status?.leader === 0n) return "responding";
+  if (status !== undefined) {
+    return !status.isLearner || (await client.servesClients(call).catch(() => false)) ? "current" : "responding";
+  }
   // The token may be the reason.
   client.forgetToken();
   return "silent";

@@ -19,6 +19,7 @@ import { messageOf } from "../error-text.js";
 import { jsonLine, type Printer } from "../printer.js";
 import { explainUnreachable } from "../unreachable.js";
 import { groups } from "./groups.js";
+import { lagText, type ReplicaStatus, replicaStatusOf } from "./replica-status.js";
 
 export const clusterFlag: FlagSpec = flag("cluster", "use all endpoints from the cluster member list");
 
@@ -44,7 +45,8 @@ export const endpointCommand: Command = {
       name: "status",
       short: "Prints out the status of endpoints specified in `--endpoints` flag",
       long: `Asks each endpoint for its status. The simple format has a line for each, with the columns of the table
-separated by commas: endpoint, ID, version, storage version, db size, in use, and so on.`,
+separated by commas: endpoint, ID, version, storage version, db size, in use, and so on. The lag of a replica goes to the
+standard error in that format, and is part of the others.`,
       run: status,
     },
   ],
@@ -162,25 +164,41 @@ async function askAll<T>(
   return { responses, failure };
 }
 
+type MemberStatus = WithHeader<StatusResponse> & { readonly replica: ReplicaStatus | undefined };
+
 async function status(context: Context): Promise<void> {
   const connected = await context.connect();
   const { printer, timed } = connected;
-  const { responses, failure } = await askAll(context, connected, "status", (client) =>
-    client.maintenance.status(timed),
-  );
+  const { responses, failure } = await askAll(context, connected, "status", async (client): Promise<MemberStatus> => {
+    const response = await client.maintenance.status(timed);
+    return { ...response, replica: await replicaStatusOf(client, response, timed) };
+  });
   const rows = responses.map(({ endpoint, response }) => statusRow(endpoint, response));
   printer.print({
     simple: () => rows.map((row) => `${row.join(", ")}\n`).join(""),
-    table: () => table(statusHeads, rows),
+    table: () => {
+      const replicas = responses.map(({ response }) => response.replica);
+      if (replicas.every((replica) => replica === undefined)) return table(statusHeads, rows);
+      const cells = replicas.map((replica) => (replica ? ["true", lagText(replica)] : ["false", ""]));
+      return table(
+        [...statusHeads, "is replica", "lag"],
+        rows.map((row, index) => [...row, ...(cells[index] ?? [])]),
+      );
+    },
     json: () => {
       const list = responses.map(({ endpoint, response }) => {
         const text = jsonLine(maintenance.status.response, response).trimEnd();
-        return `{"Endpoint":${JSON.stringify(endpoint)},"Status":${text}}`;
+        const replica = response.replica === undefined ? "" : `,"Replica":${JSON.stringify(response.replica)}`;
+        return `{"Endpoint":${JSON.stringify(endpoint)},"Status":${text}${replica}}`;
       });
       return `${list.length === 0 ? "null" : `[${list.join(",")}]`}\n`;
     },
     fields: () => responses.map(({ endpoint, response }) => statusFields(endpoint, response, printer)).join(""),
   });
+  // Scripts count the columns of the simple format.
+  for (const { endpoint, response } of printer.format === "simple" ? responses : []) {
+    if (response.replica) context.io.error(`${endpoint} is a replica; its lag is ${lagText(response.replica)}\n`);
+  }
   if (failure !== undefined) throw new ExitError(ExitCode.error, "");
 }
 
@@ -226,8 +244,8 @@ function statusRow(endpoint: string, response: WithHeader<StatusResponse>): stri
   ];
 }
 
-function statusFields(endpoint: string, response: WithHeader<StatusResponse>, printer: Printer): string {
-  const { downgradeInfo } = response;
+function statusFields(endpoint: string, response: MemberStatus, printer: Printer): string {
+  const { downgradeInfo, replica } = response;
   return [
     printer.header(response.header),
     `"Version" : ${quote(response.version)}\n"StorageVersion" : ${quote(response.storageVersion)}\n`,
@@ -237,7 +255,8 @@ function statusFields(endpoint: string, response: WithHeader<StatusResponse>, pr
     `"Errors" : [${response.errors.join(" ")}]\n`,
     `"Endpoint" : ${quote(endpoint)}\n`,
     `"DowngradeTargetVersion" : ${quote(downgradeInfo?.targetVersion ?? "")}\n`,
-    `"DowngradeEnabled" : ${downgradeInfo?.enabled ?? false}\n\n`,
+    `"DowngradeEnabled" : ${downgradeInfo?.enabled ?? false}\n`,
+    replica === undefined ? "\n" : `"IsReplica" : true\n"Lag" : ${quote(lagText(replica))}\n\n`,
   ].join("");
 }
 

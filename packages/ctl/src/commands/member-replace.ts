@@ -7,12 +7,16 @@
  */
 
 import { setTimeout as delay } from "node:timers/promises";
+import { limits } from "@etcd-ts/api";
 import type { Member, MemberListResponse } from "@etcd-ts/api/etcdserverpb";
 import { badArguments, ExitCode, ExitError, hexId, stringFlag } from "@etcd-ts/cli";
 import { type EtcdClient, isEtcdError, type Reason } from "@etcd-ts/client";
 import { memberId } from "../arguments.js";
 import type { Command, Connected, Context } from "../context.js";
+import { httpUrlOf } from "../doctor/endpoint-probe.js";
+import { gauge } from "../doctor/metric-values.js";
 import { messageOf } from "../error-text.js";
+import { getText } from "../member-http.js";
 import { explainUnreachable } from "../unreachable.js";
 import { type NewMember, peerUrls, startVariables } from "./new-member.js";
 
@@ -115,9 +119,11 @@ class Replacement {
       const seen = `neither it nor enough of the others respond at their client URLs (${count} of ${others.length})`;
       throw new ExitError(ExitCode.error, `member ${hexId(old.id)} is not removed: ${seen}`);
     }
-    const learner = members.find((member) => member !== old && member !== begun && member.isLearner);
-    if (learner !== undefined) {
-      throw new ExitError(ExitCode.error, `member ${hexId(learner.id)} is a learner: promote or remove it first`);
+    const learners = members.filter((member) => member !== old && member !== begun && member.isLearner);
+    const [learner] = learners;
+    if (learner !== undefined && learners.length >= (await learnersMaxOf(others, this.#connected))) {
+      const advice = "promote or remove it first, or raise --max-learners on all members";
+      throw new ExitError(ExitCode.error, `member ${hexId(learner.id)} is a learner: ${advice}`);
     }
     await this.#remove(this.#connected.client, old);
     this.#io.out(`Member ${hexId(old.id)} does not respond: removed\n`);
@@ -235,4 +241,16 @@ function isTimeout(error: unknown): boolean {
 
 function sharesUrl(member: Member, urls: readonly string[]): boolean {
   return member.peerUrls.some((url) => urls.includes(url));
+}
+
+/** The lowest `--max-learners` in the members' metrics, or the default if none reports it. */
+async function learnersMaxOf(members: readonly Member[], connected: Connected): Promise<number> {
+  const reported = members.map(async ({ clientUrls: [endpoint = ""] }) => {
+    const base = httpUrlOf(endpoint, connected);
+    const options = { tls: connected.tls, ...connected.timed };
+    const metrics = base && (await getText(new URL("/metrics", base), options).catch(() => undefined));
+    return gauge(metrics, "etcd_ts_max_learners") ?? [];
+  });
+  const values = (await Promise.all(reported)).flat();
+  return values.length === 0 ? limits.maxLearners : Math.min(...values);
 }

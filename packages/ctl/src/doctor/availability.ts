@@ -33,6 +33,8 @@ const checkNames: Partial<Record<Finding["kind"], string>> = {
   noLeader: "quorum",
   corrupt: "alarms",
   noSpace: "alarms",
+  replicaLagging: "replicas",
+  replicaShort: "replicas",
   backupLagging: "backup",
   backupFailing: "backup",
   backupMissing: "backup",

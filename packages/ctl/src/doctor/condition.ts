@@ -38,10 +38,12 @@ const backupLagSeconds = { warning: 10, critical: 60 } as const;
 
 /** Each returns no result if the metrics lack what it needs. `nowMs` is Unix time. */
 export function checkMetrics(all: readonly Measured[], context: RemedyContext, nowMs: number): readonly CheckResult[] {
+  // A replica raises no alarm and starts no compaction.
+  const deciding = all.filter(({ member }) => member.probe.view?.replica === undefined);
   const checks = {
     disk: checkDisk(all),
-    quota: [...checkQuota(all, context), ...all.flatMap(checkMemory)],
-    compaction: checkCompaction(all, context, nowMs),
+    quota: [...checkQuota(deciding, context), ...deciding.flatMap(checkMemory)],
+    compaction: checkCompaction(deciding, context, nowMs),
     backup: checkBackup(all, context.state.members, nowMs),
   };
   const unmeasured = context.state.members

@@ -9,6 +9,7 @@ import { commandLineIn } from "./endpoint-probe.js";
 import { checkIdentity } from "./identity.js";
 import { gauge } from "./metric-values.js";
 import type { Diagnosis } from "./output.js";
+import { checkReplicas } from "./replicas.js";
 import { type Survey, surveyCluster } from "./survey.js";
 
 export async function diagnose(invocation: Context, connected: Connected): Promise<Diagnosis> {
@@ -38,6 +39,7 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
     ...availability,
     // The cluster report says more about a failing backup than the metrics do.
     ...condition.filter(({ check }) => !availability.some((each) => each.check === check)),
+    ...checkReplicas(state.members, measured),
     ...checkCertificates(certificates, nowMs),
   ];
   const status = (["critical", "warning"] as const).find((level) => results.some(({ severity }) => severity === level));

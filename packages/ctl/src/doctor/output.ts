@@ -46,10 +46,10 @@ export function diagnosisText({ status, state, results }: Diagnosis): string {
 export function diagnosisJson({ status, state, results }: Diagnosis): string {
   const members = state.members.map((member) => {
     const { id, name, peerUrls, clientUrls, isLearner, probe } = member;
-    const { version, build, term, committedIndex, appliedIndex, connected } = probe.view ?? {};
+    const { version, build, term, committedIndex, appliedIndex, connected, replica } = probe.view ?? {};
     return {
       ...{ id: formatId(id), name, state: roleOf(state, member), isLearner, peerUrls, clientUrls },
-      ...{ version, build, term, committedIndex, appliedIndex },
+      ...{ version, build, term, committedIndex, appliedIndex, replica },
       connectedTo: connected?.filter((peer) => peer !== id).map(formatId),
       error: probe.error,
     };
@@ -66,6 +66,7 @@ function roleOf(state: ClusterState, member: ReportedMember): string {
   if (view === undefined) return kind === "failed" ? "unresponsive" : "running";
   if (view.isQuarantined) return "quarantined";
   if (view.leader === "0") return "leaderless";
+  if (view.replica !== undefined) return "replica";
   return member.isLearner ? "learner" : leaderOf(state) === member.id ? "leader" : "follower";
 }
 

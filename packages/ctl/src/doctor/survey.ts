@@ -138,10 +138,19 @@ function resultFor(
   const relayedView = relayed.find(({ view }) => view)?.view;
   const own = probes.get(member.id);
   if (own?.view !== undefined) {
-    const { repair, autoMembership, backup } = relayedView ?? own.view;
+    const { repair, autoMembership, backup, replica } = relayedView ?? own.view;
     const { lastLeader, lastLeaderTerm } = own.view.leader === "0" ? (relayedView ?? own.view) : own.view;
     const connected = own.lacksConnections ? (relayedView?.connected ?? [...probes.keys()]) : own.view.connected;
-    const view: MemberView = { ...own.view, repair, autoMembership, backup, lastLeader, lastLeaderTerm, connected };
+    const view: MemberView = {
+      replica,
+      ...own.view,
+      repair,
+      autoMembership,
+      backup,
+      lastLeader,
+      lastLeaderTerm,
+      connected,
+    };
     return { kind: "responded", view };
   }
   if (relayedView !== undefined) return { kind: "responded", view: relayedView };
