@@ -27,6 +27,9 @@
  * `--only cluster-writes` measures puts through etcd's Go client and all endpoints of three members; it needs Go. Each run
  * starts a new cluster, and `--seconds` is the time that is measured after the first 20 s.
  *
+ * `--only replica` measures the CPU time of three voters under steady writes, while their replica is idle and while it serves
+ * 10 000 watchers and lists of 45 MB. `--greedy-scale` multiplies both, and `--seconds` is a tenth of each phase.
+ *
  * `--only large` measures large databases through etcd's Go client, once; it needs Go.
  *
  *   --only large:ROW  one member: size, load, memory, restart, compaction, with the data pods or random; several
@@ -58,6 +61,7 @@ import { isLarge, measureLarge } from "./large/measure.js";
 import { mountSlowDisk } from "./large/slow-disk.js";
 import { measureOrdinary } from "./ordinary.js";
 import { measureQuiet } from "./quiet.js";
+import { measureReplica } from "./replica.js";
 import { type Group, groups, type Row } from "./rows.js";
 import { measureSdk, sdkRowNames } from "./sdk.js";
 import {
@@ -172,6 +176,9 @@ for (const tokens of ["simple", "jwt"] as const) {
 if (isWanted("3 members: write gap after kill -9 of the leader", "failover")) add(await measureFailover(options));
 await measureClusterWrites({ ...options, flags: memberFlags }, isWanted, add);
 await measureQuiet(options, isWanted, add);
+if (isWanted("voters beside a replica", "replica")) {
+  add(await measureReplica({ ...options, command: options.servers.ours, scale: Number(values["greedy-scale"]) }));
+}
 if (isWanted(tlsRowName, "tls")) add([await measureTls(options)]);
 for (const name of sdkRowNames) {
   if (!isWanted(name, "sdk")) continue;

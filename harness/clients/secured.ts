@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
 import { Authority } from "../certificates/authority.js";
+import { addReplica } from "../cluster/replica.js";
 import { Member } from "../member.js";
 
 export interface Secured {
@@ -31,9 +32,15 @@ export interface ClientProgram {
   use(member: Secured): Promise<readonly string[]>;
 }
 
-export async function useSecured(command: readonly string[], program: ClientProgram): Promise<readonly string[]> {
+/** With `isReplica`, the program uses a replica of ours, and `command` runs the only voter. */
+export async function useSecured(
+  command: readonly string[],
+  program: ClientProgram,
+  { isReplica = false } = {},
+): Promise<readonly string[]> {
   const directory = mkdtempSync(join(tmpdir(), "etcd-clients-"));
   let member: Member | undefined;
+  let replica: Member | undefined;
   try {
     const [user, password] = ["root", "secret"];
     const authority = new Authority(directory, "authority");
@@ -44,17 +51,22 @@ export async function useSecured(command: readonly string[], program: ClientProg
     const flags = ["--trusted-ca-file", ca, ...(program.logsInByCertificate ? ["--client-cert-auth"] : [])];
     const tls = authority.sign("member", ["127.0.0.1", "localhost"]);
     member = await Member.start({ name: "clients", command, tls, flags });
-    const url = `https://${member.endpoint}`;
-    const client = new EtcdClient({ endpoints: [url], tls: { caFile: ca, certFile: certificate, keyFile: key } });
+    const client = new EtcdClient({
+      endpoints: [`https://${member.endpoint}`],
+      tls: { caFile: ca, certFile: certificate, keyFile: key },
+    });
     try {
+      if (isReplica) replica = await Member.start({ ...(await addReplica(client, flags)), tls });
       await client.auth.userAdd(user, password);
       await client.auth.userGrantRole(user, "root");
       await client.auth.enable();
     } finally {
       client.close();
     }
-    return await program.use({ port: member.port, url, directory, ca, certificate, key, user, password });
+    const { port, endpoint } = replica ?? member;
+    return await program.use({ port, url: `https://${endpoint}`, directory, ca, certificate, key, user, password });
   } finally {
+    await replica?.close();
     await member?.close();
     rmSync(directory, { recursive: true, force: true });
   }
