@@ -6,6 +6,9 @@ import type { Member, MemberOptions } from "../member.js";
 import { freePort } from "../ports.js";
 import { commands, until } from "./cluster.js";
 
+/** A replica is ready only when it has caught up. */
+const readyTimeoutMs = 300_000;
+
 /** Adds a learner through `voter`, and returns what starts it as a replica. */
 export async function addReplica(
   voter: EtcdClient,
@@ -22,7 +25,7 @@ export async function addReplica(
   );
   const initial = members.map((each) => `${each.id === added?.id ? name : each.name}=${each.peerUrls[0]}`).join();
   const joining = [`--initial-cluster=${initial}`, "--initial-cluster-state=existing", "--replica"];
-  return { name, command: commands.ours, peerPort, flags: [...joining, ...flags] };
+  return { name, command: commands.ours, peerPort, flags: [...joining, ...flags], readyTimeoutMs };
 }
 
 /** Makes each kind of call through the replica alone, and rejects when one goes wrong. It leaves authentication on. */
