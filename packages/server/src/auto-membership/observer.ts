@@ -53,6 +53,11 @@ export class Observer {
     return this.#unreachableUrls.length > 0;
   }
 
+  /** Whether the member has responded in the last round, and runs with `--join`. */
+  isManaged(id: bigint): boolean {
+    return this.#histories.get(id)?.status !== undefined;
+  }
+
   /** One round of requests. */
   async poll(): Promise<void> {
     const member = this.#member;
@@ -160,7 +165,7 @@ export class Observer {
     return {
       ...this.#candidate(id, history?.status?.name ?? name, peerUrls),
       isLearner,
-      isManaged: history?.status !== undefined,
+      isManaged: this.isManaged(id),
       healthyMs: elapsed(history?.healthySince),
       silentMs: elapsed(history?.silentSince),
     };

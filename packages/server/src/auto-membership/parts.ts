@@ -33,7 +33,10 @@ export interface RunningMember {
   readonly member: Member;
   readonly log: OpenedMember["log"];
   readonly firstPeers: OpenedMember["peers"];
-  readonly peers: Pick<PeerNetwork, "connectedSince" | "ignore" | "requireOfCandidates" | "updatePeer">;
+  readonly peers: Pick<
+    PeerNetwork,
+    "connectedSince" | "expectVoters" | "ignore" | "requireOfCandidates" | "updatePeer"
+  >;
 }
 
 /** A request arrives within this time. */

@@ -75,13 +75,17 @@ function planForApplicant(situation: Situation, applicant: Candidate): Plan | un
   if (isBeyondSize(situation, applicant)) return undefined;
   if (vacancies(situation) <= 0 && planReplacement(situation, applicant) === undefined) return undefined;
   const learners = situation.members.filter(({ isLearner }) => isLearner);
-  const isBusy = learners.length >= situation.learnersMax || learners.some(({ isManaged }) => isManaged);
-  if (!isBusy) return { kind: "add-learner", subject: applicant };
+  const waitForLearner = wait("A new member waits for the current learner.");
+  if (learners.some(({ isManaged }) => isManaged)) return waitForLearner;
+  if (learners.length < situation.learnersMax) return { kind: "add-learner", subject: applicant };
   const dead = learners.find((learner) => isDead(situation, learner));
-  return dead ? { kind: "remove-learner", subject: dead } : wait("A new member waits for the current learner.");
+  if (dead !== undefined) return { kind: "remove-learner", subject: dead };
+  // A silent learner may be a new member that is still starting.
+  if (learners.some(({ silentMs }) => silentMs !== undefined)) return waitForLearner;
+  return wait("A new member cannot join until --max-learners is raised on all members, or a learner is removed.");
 }
 
-/** A learner that runs without `--join` is left to the operator who added it. */
+/** A learner that runs without `--join`, such as a replica, is left to the operator who added it until it is dead. */
 function planForLearner(situation: Situation, learner: ObservedMember): Plan | undefined {
   const hasRoom = vacancies(situation) > 0 && !isBeyondSize(situation, learner);
   // A new leader has not yet seen for how long a voter has been silent, so it keeps the replacement.

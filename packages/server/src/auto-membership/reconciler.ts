@@ -27,6 +27,7 @@ export class Reconciler {
     this.#parts = parts;
     this.#running = running;
     this.#member = running.member;
+    running.peers.expectVoters((id) => this.#observer?.isManaged(id) === true);
   }
 
   /** Why the next step is held back; undefined when none is, or this member does not lead. */

@@ -100,6 +100,8 @@ export interface BootstrapOptions {
 
 const messageBytesMaxDefault = 1024 * 1024;
 const inflightMessagesMaxDefault = 512;
+/** Entries that a slow follower has not acknowledged stay in the leader's memory, also after the log has dropped them. */
+const inflightBytesMax = 64 * 1024 * 1024;
 
 export async function openMember(env: Env, config: MemberConfig, options: BootstrapOptions): Promise<OpenedMember> {
   const memberDirectory = `${config.dataDir}/member`;
@@ -294,6 +296,7 @@ function makeRaft(env: Env, config: MemberConfig, opened: OpenedLog, memberLimit
     maxSizePerMessage: memberLimits.messageBytesMax ?? messageBytesMaxDefault,
     maxCommittedSizePerReady: messageBytesMaxDefault,
     maxInflightMessages: memberLimits.inflightMessagesMax ?? inflightMessagesMaxDefault,
+    maxInflightBytes: inflightBytesMax,
     maxUncommittedEntriesSize: noLimit,
     checkQuorum: true,
     preVote: config.preVote,

@@ -345,7 +345,7 @@ export class Leadership {
       return activeSince !== undefined && activeSince < since;
     };
     if (!this.isLeader) return isConnected(this.leader);
-    const members = this.#ports.membership.members();
-    return members.filter((member) => isConnected(member.id)).length >= Math.floor(members.length / 2) + 1;
+    const voters = this.#ports.membership.voters();
+    return voters.filter(({ id }) => isConnected(id)).length > voters.length / 2;
   }
 }

@@ -59,7 +59,8 @@ export function autoMaintenance(
     isHealthy: () =>
       !member.quarantine.isActive &&
       member.alarms.get(AlarmType.NONE).length === 0 &&
-      member.membership.members().every(({ id }) => id === memberId || member.connections.isActive(id)),
+      member.membership.voters().every(({ id }) => id === memberId || member.connections.isActive(id)),
+    isLearner: () => member.isLearner,
     grant: (id, ttl) => lease.grant(ttl, { ...timed, id }).then(() => true, unlessLeaseExists),
     renew: async (id) => void (await lease.keepAliveOnce(id, timed)),
     revoke: async (id) => void (await lease.revoke(id, timed)),

@@ -20,6 +20,7 @@ function cluster(...differences) {
     const state = { total: 900 * mib, inUse: 100 * mib, quota: 2048 * mib, isHealthy: true, ...difference };
     const defragmenter = new AutoDefragmenter({
       ...{ clock, logger: { log: () => {} }, sizes: () => state, isHealthy: () => state.isHealthy },
+      isLearner: () => state.isLearner === true,
       grant: async (_, ttl) => {
         if (state.hasNoLeader) throw new Error("no leader");
         if (Date.now() < expiresAt) return false;
@@ -85,4 +86,9 @@ test("without a leader no defragmentation begins, and one that has begun goes on
   expect(await after(1)).toBe("start 0");
   members[0].state.hasNoLeader = true;
   expect(await after(5)).toBe("start 0, end 0");
+});
+
+test("a voter does not wait for a learner that defragments", async () => {
+  const { after } = cluster({ isLearner: true }, {});
+  expect(await after(11)).toBe("start 0, start 1");
 });

@@ -1,8 +1,9 @@
 /**
  * Defragments this member when most of its database has been free for a while. It is part of `--auto-maintenance`.
- *  Members defragment one at a time, coordinated by a lease with a fixed id: granting it fails while it exists, it
+ *  Voters defragment one at a time, coordinated by a lease with a fixed id: granting it fails while it exists, it
  *  makes no revision, it works under a Go leader, and it expires when its holder dies. The coordination only spreads
- *  the load on disks, since a member serves while it defragments; so a holder that loses the lease continues.
+ *  the load on disks, since a member serves while it defragments; so a holder that loses the lease continues. A learner
+ *  does not take the lease, because a slow one would keep the voters waiting.
  */
 
 import type { Clock, Logger, Timer } from "../env.js";
@@ -20,8 +21,9 @@ export interface DefragmenterPorts {
     readonly quota: number;
     readonly diskFree: number | undefined;
   };
-  /** This member is intact and connected to all others. */
+  /** This member is intact and connected to all voters. */
   isHealthy(): boolean;
+  isLearner(): boolean;
   /** Resolves with false when the lease exists. */
   grant(id: bigint, ttlSeconds: number): Promise<boolean>;
   renew(id: bigint): Promise<void>;
@@ -41,7 +43,8 @@ const diskReserveBytes = 256 << 20;
 export class AutoDefragmenter {
   readonly #ports: DefragmenterPorts;
   #timer: Timer | undefined;
-  #state: "idle" | "waiting" | "holding" | "stopped" = "idle";
+  /** `busy` is any part of a run in which the lease is not held. */
+  #state: "idle" | "busy" | "holding" | "stopped" = "idle";
   /** Since when enough of the database has been free. */
   #freeSince: number | undefined;
   #pausedUntil = 0;
@@ -77,21 +80,27 @@ export class AutoDefragmenter {
   }
 
   async #run(): Promise<void> {
-    const { clock, logger, grant, revoke, defragment } = this.#ports;
-    this.#enter("waiting");
+    const { grant, revoke, isLearner } = this.#ports;
+    this.#enter("busy");
     try {
+      if (isLearner()) return await this.#defragment();
       if (!(await grant(defragmentationLeaseId, leaseTtlSeconds)) || !this.#enter("holding")) return;
-      logger.log("info", "starting an automatic defragmentation");
-      this.#pausedUntil = clock.now() + pauseMs;
-      await defragment().catch((error) => this.#failed(error));
-      if (this.#enter("waiting")) await revoke(defragmentationLeaseId);
+      await this.#defragment();
+      if (this.#enter("busy")) await revoke(defragmentationLeaseId);
     } finally {
       this.#enter("idle");
     }
   }
 
+  #defragment(): Promise<void> {
+    const { clock, logger, defragment } = this.#ports;
+    logger.log("info", "starting an automatic defragmentation");
+    this.#pausedUntil = clock.now() + pauseMs;
+    return defragment().catch((error) => this.#failed(error));
+  }
+
   /** Returns false once it is stopped. */
-  #enter(state: "idle" | "waiting" | "holding"): boolean {
+  #enter(state: "idle" | "busy" | "holding"): boolean {
     if (this.#state === "stopped") return false;
     this.#state = state;
     return true;

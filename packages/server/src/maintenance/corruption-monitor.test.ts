@@ -151,6 +151,38 @@ test.each([
   expect({ reported, alarmed }).toEqual({ reported: [[3n, 5]], alarmed: expected });
 });
 
+describe("learners", () => {
+  test("a learner that differs is told to repair itself", async () => {
+    const reported: bigint[] = [];
+    compactions = [hash(10)];
+    setCluster("77+8", 10);
+    const reportOutvoted = async (id) => reported.push(id) < 0;
+    const options = { member, peerHashes: async () => peers[10], reportOutvoted, allEveryMs: 0, compactionsEveryMs: 0 };
+    await new CorruptionMonitor(options).checkCompactions();
+    expect({ reported, alarmed }).toEqual({ reported: [4n], alarmed: [] });
+  });
+
+  test("a learner leaves the alarm for a dispute to the voters", async () => {
+    setCluster("78", 10);
+    learnerIds = [self];
+    await monitor.checkInitially();
+    monitor.start();
+    await runTimers(12);
+    expect({ isDisputed: data.isDisputed, alarmed }).toEqual({ isDisputed: true, alarmed: [] });
+  });
+
+  test("a start does not wait for a learner", async () => {
+    setCluster("77+7", 10);
+    const asked: bigint[] = [];
+    const peerHashes = async (_revision, ids) => {
+      asked.push(...ids);
+      return peers[10].filter(({ id }) => ids.includes(id));
+    };
+    await new CorruptionMonitor({ member, peerHashes, allEveryMs: 0, compactionsEveryMs: 0 }).checkInitially();
+    expect({ asked, state: data.state }).toEqual({ asked: [2n, 3n], state: "confirmed" });
+  });
+});
+
 describe("before serving", () => {
   test.each(["77", "--", "78", "8-", "89", "8", "7788", "88--", "8899", "7-+88", "8-+88", "+8"])(
     "a member starts beside %s",
@@ -398,9 +430,10 @@ describe.each([
     ["7878", [3n, 5n]],
     ["7888", [self, 2n]],
     ["877-", [2n]],
-    ["77+888", [4n, 5n, 6n]],
-    ["88+77", [self, 4n, 5n]],
-    ["+8", [2n]],
+    ["77+888", []],
+    ["88+77", [self]],
+    ["78+8", [3n]],
+    ["+8", []],
     ["--+8", []],
   ])("beside %s the alarm names %s", async (others, expected) => {
     compactions = [hash(10)];

@@ -10,6 +10,7 @@
  *   is told to repair itself. For one that cannot, the leader raises the CORRUPT alarm as in etcd, and the cluster
  *   takes
  *   no writes until an operator has cleared it.
+ * - No alarm is raised for a learner or by one, and no start waits for a learner.
  *  Source: etcd server/etcdserver/corrupt.go.
  */
 
@@ -142,7 +143,9 @@ export class CorruptionMonitor {
     logger.log("info", "starting initial corruption check", { "local-member-id": id });
     await this.#data.forgetRemoved();
     const revision = mvcc.currentRevision();
-    const result = this.#conclude(await this.#compareSelf(revision, this.#peers()), revision);
+    // Where the learners' hashes matter there is no verdict without them, and the check is repeated after the start.
+    const voters = this.#voters().filter((voter) => voter !== memberId);
+    const result = this.#conclude(await this.#compareSelf(revision, voters), revision);
     if (result === "outvoted") return `${id} found data inconsistency with peers: ${outvoted(revision)}`;
     if (result === "undecided") {
       logger.log("info", "initial corruption check has no majority yet", { "local-member-id": id });
@@ -342,9 +345,15 @@ export class CorruptionMonitor {
   }
 
   #raise(memberId: bigint, failed: () => void = () => {}): void {
+    const { logger } = this.#member;
+    const voters = this.#voters();
+    if (!voters.includes(this.#member.memberId)) return;
+    if (memberId !== unknownMember && !voters.includes(memberId)) {
+      return logger.log("error", learnerDiffers, { "member-id": memberId.toString(16) });
+    }
     this.#member.raiseCorrupt(memberId, (outcome) => {
       if (outcome.kind !== "failed") return;
-      this.#member.logger.log("warn", "failed to raise alarm CORRUPT", { "member-id": memberId.toString(16) });
+      logger.log("warn", "failed to raise alarm CORRUPT", { "member-id": memberId.toString(16) });
       failed();
     });
   }
@@ -421,6 +430,10 @@ export class CorruptionMonitor {
 const disputed =
   "the members' data differ, and no hash has a majority; every version is kept until the missing members respond or an " +
   'operator decides ("etcdctl doctor"); see docs/operations/corruption.md';
+
+const learnerDiffers =
+  "a learner's data differ from the voters', and it cannot repair itself; no alarm is raised, so remove it and add it " +
+  "again with an empty data directory";
 
 function outvoted(revision: number): string {
   return `its data at revision ${revision} differ from those of the majority of the cluster`;

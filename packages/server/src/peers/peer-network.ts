@@ -49,12 +49,14 @@ export class PeerNetwork implements PeerTransport {
   firstRoutes: { handle(request: ServedRequest): boolean } | undefined;
   readonly #options: PeerNetworkOptions;
   readonly #transport: RaftTransport;
+  readonly #sender: SnapshotSender;
   readonly #lookup: LeaderLookup;
   readonly #listeners: Listener[] = [];
   #member: Member | undefined;
   #routes: PeerRoutes | undefined;
   #requiredEntry: EntryId | undefined;
   #isIgnored: ((message: Message) => boolean) | undefined;
+  #isFutureVoter: ((id: bigint) => boolean) | undefined;
 
   constructor(options: PeerNetworkOptions) {
     this.#options = options;
@@ -67,7 +69,7 @@ export class PeerNetwork implements PeerTransport {
       peerUrls: () => options.advertisedUrls,
     };
     const { readTimeoutMs, writeTimeoutMs } = options;
-    const sender = new SnapshotSender({
+    this.#sender = new SnapshotSender({
       clock,
       logger,
       network,
@@ -75,6 +77,7 @@ export class PeerNetwork implements PeerTransport {
       compression: options.env.compression,
       silenceMsMax: writeTimeoutMs,
       removed: () => options.removed(),
+      isFutureVoter: (id) => this.#isFutureVoter?.(id) === true,
     });
     this.#transport = new RaftTransport({
       clock,
@@ -96,7 +99,7 @@ export class PeerNetwork implements PeerTransport {
       isRemoved: (id) => this.#member?.membership.isRemoved(id) ?? false,
       appliedIndex: () => this.#member?.appliedIndex ?? 0,
       sendSnapshot: (message, picker, status) => {
-        if (this.#member !== undefined) sender.send(this.#member, message, picker, status);
+        if (this.#member !== undefined) this.#sender.send(this.#member, message, picker, status);
       },
       receiveSnapshot: (request) => {
         if (this.#member === undefined) {
@@ -159,6 +162,11 @@ export class PeerNetwork implements PeerTransport {
     this.#isIgnored = test;
   }
 
+  /** @internal The learners that pass this test get their snapshots as promptly as voters. */
+  expectVoters(test: (id: bigint) => boolean): void {
+    this.#isFutureVoter = test;
+  }
+
   send(messages: readonly Message[]): void {
     this.#transport.send(
       this.#requiredEntry === undefined ? messages : messages.filter((each) => !this.#isFutile(each)),
@@ -215,6 +223,7 @@ export class PeerNetwork implements PeerTransport {
   }
 
   stop(): void {
+    this.#sender.stop();
     this.#transport.stop();
     for (const listener of this.#listeners.splice(0)) {
       listener.close().catch((error: unknown) => {

@@ -115,6 +115,11 @@ export class Patience {
     if (this.#timer !== undefined) this.#wait(this.#limits.silenceMsMax);
   }
 
+  /** Gives the request up now. */
+  abandon(reason: string): void {
+    this.#controller.abort(new Error(reason));
+  }
+
   /** Nobody is waited for any more, whatever the reason. */
   end(): void {
     this.#rest();

@@ -2,6 +2,7 @@
  * Sends a follower that is too far behind the whole database: raft's message and an image behind it, in one POST. The
  * message is given the index, term and configuration of the image, which is newer than what raft had in mind. For their
  * digest see body-digest.ts. A member that says that it takes a row or leaf stream gets that in place of the bbolt image.
+ * snapshot-queue.ts decides when a transfer begins.
  *
  * Source: etcd server/etcdserver/api/rafthttp/snapshot_sender.go, server.go sendMergedSnap.
  */
@@ -20,6 +21,7 @@ import { hexId, type LocalIdentity, requestHeaders } from "./identity.js";
 import { reportsRemoval } from "./message-gate.js";
 import type { PeerStatus } from "./peer-status.js";
 import { Patience, signsPreference } from "./silence.js";
+import { SnapshotQueue, type SnapshotRequest, type Transfer } from "./snapshot-queue.js";
 import { encodeMessageFrame } from "./stream-codec.js";
 import type { UrlPicker } from "./url-picker.js";
 import { v2Membership } from "./v2-membership.js";
@@ -34,12 +36,14 @@ export interface SnapshotSenderPorts {
   readonly silenceMsMax: number;
   /** The peer says that this member was removed from the cluster. */
   removed(): void;
+  /** Whether a learner is about to become a voter, and so does not wait for other learners. */
+  isFutureVoter?(id: bigint): boolean;
 }
 
 /** What the sender needs of this member. */
 export type SendingMember = Pick<
   Member,
-  "digest" | "holdLog" | "images" | "membership" | "quarantine" | "reportSnapshot" | "reportUnreachable"
+  "digest" | "holdLog" | "images" | "membership" | "quarantine" | "raftStatus" | "reportSnapshot" | "reportUnreachable"
 >;
 
 /**
@@ -56,16 +60,38 @@ const repeatLogMs = 60_000;
 
 export class SnapshotSender {
   readonly #ports: SnapshotSenderPorts;
+  readonly #queue: SnapshotQueue;
   /** By follower: until when another snapshot means that the last one did not catch it up. */
   readonly #repeatsUntilMs = new Map<bigint, number>();
   readonly #loggedFailures = new WeakMap<PeerStatus, { readonly error: string; readonly atMs: number }>();
 
   constructor(ports: SnapshotSenderPorts) {
     this.#ports = ports;
+    this.#queue = new SnapshotQueue(ports.clock);
   }
 
   /** Tells raft through `member` what became of it. */
   send(member: SendingMember, message: Message, picker: UrlPicker, status: PeerStatus): void {
+    this.#queue.add({
+      to: message.to,
+      receiver: () => this.#receiverOf(member, message),
+      begin: () => this.#begin(member, message, picker, status),
+    });
+  }
+
+  stop(): void {
+    this.#queue.stop();
+  }
+
+  #receiverOf(member: SendingMember, { to, term }: Message): ReturnType<SnapshotRequest["receiver"]> {
+    const { hardState, progress } = member.raftStatus();
+    const receiver = progress.find(({ id }) => id === to);
+    if (hardState.term !== term || receiver?.state !== "snapshot") return "obsolete";
+    if (!receiver.isLearner || this.#ports.isFutureVoter?.(to) === true) return "voter";
+    return receiver.recentActive ? "learner" : "silent learner";
+  }
+
+  #begin(member: SendingMember, message: Message, picker: UrlPicker, status: PeerStatus): Transfer {
     const { clock, logger } = this.#ports;
     const release = member.holdLog();
     const url = picker.pick();
@@ -75,12 +101,14 @@ export class SnapshotSender {
     this.#warnIfRepeated(message.to);
     const ended = beginSnapshot(metrics.snapshotSent, clock);
     const patience = new Patience(clock, { silenceMsMax: this.#ports.silenceMsMax, bytesPerMsMin });
-    this.#withImage(member, url, async (image, type) => {
+    let progressedAtMs: number | undefined;
+    const hasArrived = this.#withImage(member, url, async (image, type) => {
       const standing = await member.quarantine.data.copyingTo(message.to);
       logger.log("info", "sending database snapshot", { "snapshot-index": image.index, "remote-peer-id": to, type });
       const frame = frameOf(message, member, image);
       const body = counted(framed(frame, image), (size) => {
         metrics.sentBytes += size;
+        progressedAtMs = clock.now();
       });
       patience.begin();
       const pieces = patience.during(body);
@@ -99,6 +127,7 @@ export class SnapshotSender {
           this.#repeatsUntilMs.set(message.to, clock.now() + 2 * (clock.now() - beganMs) + releaseDelayMs);
           member.reportSnapshot(message.to, "finish");
           clock.setTimer(releaseDelayMs, release);
+          return true;
         },
         (error: unknown) => {
           picker.unreachable(url);
@@ -109,8 +138,10 @@ export class SnapshotSender {
           member.reportUnreachable(message.to);
           member.reportSnapshot(message.to, "failure");
           release();
+          return false;
         },
       );
+    return { ended: hasArrived, progressedAtMs: () => progressedAtMs, abandon: (reason) => patience.abandon(reason) };
   }
 
   #logFailure(follower: bigint, status: PeerStatus, error: string): void {

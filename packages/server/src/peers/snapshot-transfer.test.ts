@@ -131,6 +131,7 @@ async function transfer(alter: Alter, clock: Clock = env.clock, accepted = "", i
       const sending = {
         digest: env.digest,
         membership,
+        raftStatus: () => ({ hardState: { term: 3 }, progress: [{ id: 2n, state: "snapshot", isLearner: false }] }),
         holdLog: () => () => {},
         quarantine: { data: { copyingTo: async () => ({ state: "confirmed", sharesVoteWith: [] }) } },
         images: sourceImages(),

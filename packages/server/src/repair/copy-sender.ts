@@ -30,7 +30,10 @@ import {
   tokenHeader,
 } from "./protocol.js";
 
-export type SendingMember = Pick<Member, "images" | "metrics" | "quarantine" | "raftStatus" | "waitForIndex">;
+export type SendingMember = Pick<
+  Member,
+  "images" | "membership" | "metrics" | "quarantine" | "raftStatus" | "waitForIndex"
+>;
 
 /** How long a request waits for this member to apply what the damaged one has applied. */
 const catchUpMs = 2000;
@@ -63,6 +66,11 @@ export class CopySender {
     if (this.#serving.has(to.id)) {
       request.reportLimit?.("repair-copies");
       return refuse(request, 429, "a copy for this member is under way");
+    }
+    // Learners must leave places for the voters' copies and snapshots.
+    const isLearner = (id: bigint): boolean => this.#member.membership.member(id)?.isLearner === true;
+    if (isLearner(to.id) && [...this.#serving].some(isLearner)) {
+      return refuse(request, 429, "a copy for another learner is under way");
     }
     this.#serving.add(to.id);
     void showingLife(this.#ports, request, this.#serve(to, token, indexMin, request))

@@ -19,7 +19,7 @@ import { type RepairPeer, textOf } from "./protocol.js";
 export interface RepairerPorts {
   readonly member: Pick<
     Member,
-    "clock" | "installer" | "isLeader" | "leader" | "logger" | "memberId" | "metrics" | "quarantine"
+    "clock" | "installer" | "isLeader" | "leader" | "logger" | "memberId" | "membership" | "metrics" | "quarantine"
   >;
   readonly fetcher: Pick<CopyFetcher, "fetch" | "abort">;
   /** The other members. One whose address is not known yet has no URLs. */
@@ -158,13 +158,18 @@ export class Repairer {
     return Math.min(penaltyMs, penaltyMsMax);
   }
 
-  /** Followers first, since the leader has more to do; each round begins with another one. */
+  /**
+   * Followers come first, since the leader has more to do, and each round begins with another one. Learners come last,
+   * since they may be slow or far away.
+   */
   #sources(): readonly RepairPeer[] {
-    const { leader } = this.#member;
+    const { leader, membership } = this.#member;
     const peers = this.#ports.peers();
-    const followers = peers.filter(({ id }) => id !== leader);
+    const learners = peers.filter(({ id }) => id !== leader && membership.member(id)?.isLearner === true);
+    const followers = peers.filter((peer) => peer.id !== leader && !learners.includes(peer));
     const first = this.#rounds++ % Math.max(followers.length, 1);
-    return [...followers.slice(first), ...followers.slice(0, first), ...peers.filter(({ id }) => id === leader)];
+    const leaders = peers.filter(({ id }) => id === leader);
+    return [...followers.slice(first), ...followers.slice(0, first), ...leaders, ...learners];
   }
 
   /** Resolves with undefined when the copy was installed. */
