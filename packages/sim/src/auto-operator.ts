@@ -10,6 +10,7 @@ import { isDamaged } from "./damage.js";
 import { founderCount } from "./join-setup.js";
 import type { SimOptions } from "./options.js";
 import type { SimRandom } from "./random.js";
+import { isReplica } from "./replicas.js";
 
 const sizeMax = 5;
 /** Virtual milliseconds between two of its operations, on average. */
@@ -28,7 +29,7 @@ export class AutoOperator {
   /** Identities whose log is gone, although their machine runs; each with the index at which it has caught up again. */
   readonly #barred = new Map<bigint, number>();
   #clusterId: bigint | undefined;
-  /** The member table at the highest index that anybody has applied; empty until the cluster is founded. */
+  /** The member table at the highest index that anybody has applied, without replicas; empty until the cluster is founded. */
   #table: readonly ClusterMember[] = [];
   #tableIndex: number;
   #size: number;
@@ -88,7 +89,7 @@ export class AutoOperator {
       this.#barred.delete(member.memberId);
     if (member.appliedIndex <= this.#tableIndex || member.quarantine.finding !== undefined) return;
     this.#tableIndex = member.appliedIndex;
-    const [before, after] = [this.#table, member.membership.members()];
+    const [before, after] = [this.#table, member.membership.members().filter((each) => !isReplica(each))];
     this.#table = after;
     if (before.length > 0 && describe(before) !== describe(after)) this.#checkStep(before, after);
   }
@@ -116,7 +117,7 @@ export class AutoOperator {
   }
 
   get #present(): readonly Node[] {
-    return this.#cluster.nodes.filter(({ removed }) => !removed);
+    return this.#cluster.nodes.filter((node) => !node.removed && !node.isReplica);
   }
 
   #checkStep(before: readonly ClusterMember[], after: readonly ClusterMember[]): void {

@@ -57,6 +57,8 @@ export class Node {
   removed = false;
   restarts = 0;
   isRestored = false;
+  /** It runs with `--replica`, and never with `--join`. */
+  isReplica = false;
   /** The id under which it last ran. With `--join` it may change. */
   memberId: bigint | undefined;
   /** In place of the usual ones, from its next start. */
@@ -144,6 +146,13 @@ export class Cluster {
     return node;
   }
 
+  /** A machine for a learner that was added to the cluster. It is not started. */
+  addReplica(name: string): Node {
+    const node = this.#addMachine(name, new URL(peerUrlOf(name)).host, true, "");
+    node.isReplica = true;
+    return node;
+  }
+
   get serving(): readonly Node[] {
     return this.nodes.filter((node) => node.serving);
   }
@@ -189,6 +198,7 @@ export class Cluster {
   boot(node: Node): void {
     if (node.running !== undefined || node.removed) return;
     node.restarts++;
+    if (node.isReplica) node.initialCluster = this.describeMembers(node.peerUrl) ?? `${node.name}=${node.peerUrl}`;
     const incarnation = new Incarnation(this.world, {
       crashed: (error) => this.#events.violation(`${node.name} crashed: ${error.stack ?? error.message}`),
       iterationEnded: () => {
@@ -227,8 +237,12 @@ export class Cluster {
 
   /** An empty machine, which is not started. */
   addNode(name: string, joins = false, initialCluster = ""): Node {
+    return this.#addMachine(name, hostOf(this.#options, name), joins, initialCluster);
+  }
+
+  #addMachine(name: string, host: string, joins: boolean, initialCluster: string): Node {
     const machine: Machine = {
-      host: hostOf(this.#options, name),
+      host,
       disk: new DiskContent(),
       databases: new Map(),
       clockRate: 1,
@@ -313,7 +327,7 @@ export class Cluster {
       rowStreams: this.#options.rowStreams,
       leafStreams: this.#options.leafStreams,
       coldDisk: this.#options.coldDisk,
-      readsFromDisk: this.#options.faults.includes("damage") || this.#events.launch !== undefined,
+      readsFromDisk: this.#options.faults.includes("damage") || node.isReplica || this.#events.launch !== undefined,
       logger,
       exited: () => {},
     });
@@ -375,9 +389,11 @@ export class Cluster {
       "listen-client-urls": "http://127.0.0.1:2379",
       "advertise-client-urls": node.clientUrl,
       "initial-advertise-peer-urls": node.peerUrl,
-      ...(options.join === undefined
+      ...(options.join === undefined || node.isReplica
         ? { "initial-cluster": node.initialCluster, "initial-cluster-state": node.joins ? "existing" : "new" }
         : joinFlags(options)),
+      ...(node.isReplica ? { replica: "true" } : {}),
+      "max-learners": String(options.replicas + 1),
       "heartbeat-interval": String(options.heartbeatMs),
       "election-timeout": String(options.electionMs),
       "snapshot-count": String(options.snapshotCount),

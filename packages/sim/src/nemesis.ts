@@ -10,8 +10,9 @@ import { type Cluster, type Node, peerUrlOf } from "./cluster.js";
 import { injectDamage, loseFile } from "./damage.js";
 import { drawDiskDisturbance, drawNetworkDisturbance } from "./disturbances.js";
 import type { CallResult, Request } from "./history.js";
-import type { FaultKind, OperationKind, SimOptions } from "./options.js";
+import { type FaultKind, type OperationKind, type SimOptions, sparesVoters } from "./options.js";
 import type { SimRandom } from "./random.js";
+import { strikeReplica } from "./replica-faults.js";
 import { quietDisk, type StorageStep } from "./sim-disk.js";
 import { quietNetwork } from "./sim-network.js";
 import { definiteCodes, type Workload } from "./workload.js";
@@ -45,7 +46,7 @@ export interface NemesisPorts {
 
 /** A fault or an operation of a run. */
 export interface Step {
-  /** `f` and the number of the fault, or `o` or `a` and that of the operation: what `only` selects. */
+  /** `f` or `r` and the number of the fault, or `o` or `a` and that of the operation: what `only` selects. */
   readonly name: string;
   readonly atMs: number;
   readonly text: string;
@@ -105,6 +106,9 @@ export class Nemesis {
       );
     }
     const { autoOperator } = this.#ports;
+    if (autoOperator === undefined && sparesVoters(this.#options)) {
+      this.#plan("r", this.#random.split("replicas"), faultIntervalMs, (own) => this.#strikeReplica(own));
+    }
     if (autoOperator !== undefined) {
       this.#plan("a", this.#random.split("join"), autoOperationIntervalMs, (own) => autoOperator.operate(own));
     }
@@ -229,11 +233,16 @@ export class Nemesis {
     });
   }
 
+  #strikeReplica(random: SimRandom): string | undefined {
+    const replicas = this.#cluster.nodes.filter(({ isReplica, removed }) => isReplica && !removed);
+    if (replicas.length === 0) return undefined;
+    return strikeReplica(this.#cluster, random.pick(replicas), drawDurationMs(random), random);
+  }
+
   /** Returns what was done, in words. */
   #inject(kind: FaultKind, random: SimRandom): string {
     const node = this.#anyNode(random);
-    // Short ones are common.
-    const durationMs = Math.min(random.exponential(random.pick([200, 1000, 4000])), faultMsMax);
+    const durationMs = drawDurationMs(random);
     const forSoLong = `for ${durationMs.toFixed(0)} ms`;
     const { fabric, nodes } = this.#cluster;
     switch (kind) {
@@ -430,7 +439,7 @@ export class Nemesis {
     const done = (): void => {
       this.#changing = false;
     };
-    const mayAdd = members.length < membersMax && this.#joined < 3;
+    const mayAdd = members.filter(({ isReplica }) => !isReplica).length < membersMax && this.#joined < 3;
     const mayRemove = (node.member?.membership.voters().length ?? 0) > this.#votersMin;
     if (!mayAdd && !mayRemove) return undefined;
     this.#changing = true;
@@ -504,4 +513,9 @@ export class Nemesis {
     });
     return `remove ${victim.name}`;
   }
+}
+
+/** Short faults are common. */
+function drawDurationMs(random: SimRandom): number {
+  return Math.min(random.exponential(random.pick([200, 1000, 4000])), faultMsMax);
 }

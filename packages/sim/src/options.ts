@@ -67,6 +67,8 @@ export interface SimOptions {
   readonly restored?: boolean;
   /** Members run with `--join` of that form, under an operator of its own. With `one-url` the first member is the only founder. */
   readonly join?: "domain" | "urls" | "one-url" | undefined;
+  /** Learners with `--replica`, which are added once the cluster runs. Clients use them like the voters. */
+  readonly replicas: number;
   readonly clients: number;
   /** Further clients, which use the SDK and retry their writes. Runs with everything on have their own. */
   readonly retriers: number;
@@ -167,16 +169,20 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
   const onlySure = draw("onlySure").chance(0.15);
   // Few kinds, so that each comes often: many at once hide what one alone would show.
   const possibleFaults = onlySure ? faultKinds.filter((kind) => sureFaults.has(kind)) : faultKinds;
-  const faults: FaultKind[] = [...choose(possibleFaults, pick("faultCount", [0, 1, 1, 2, 2, 4, 8]))];
+  const replicas = overrides.replicas ?? pick("replicas", [0, 0, 0, 0, 1, 1, 2, 3]);
+  // See `sparesVoters`. A run with everything on has an incident for that.
+  const isSpared = replicas > 0 && overrides.everything !== true && draw("sparesVoters").chance(0.3);
+  const faults: FaultKind[] = isSpared ? [] : [...choose(possibleFaults, pick("faultCount", [0, 1, 1, 2, 2, 4, 8]))];
   const applyUnitsPerTurn = pick("applyUnits", [4, 3000, 3000]);
-  if (applyUnitsPerTurn === 4 && !onlySure && draw(laggingLeader).chance(0.4)) faults.push(laggingLeader);
-  const operations = some(operationKinds, 0.5).filter((kind) => !onlySure || sureOperations.has(kind));
+  if (applyUnitsPerTurn === 4 && !onlySure && !isSpared && draw(laggingLeader).chance(0.4)) faults.push(laggingLeader);
+  const operations = some(operationKinds, 0.5).filter((kind) => !(onlySure || isSpared) || sureOperations.has(kind));
   const leases = onlySure || draw("leases").chance(0.7);
   const isSure = faults.every((kind) => sureFaults.has(kind)) && operations.every((kind) => sureOperations.has(kind));
   const drawn: SimOptions = {
     seed,
     seconds: defaultSeconds,
     members: pick("members", [1, 3, 3, 3, 5] as const),
+    replicas,
     clients: draw("clients").between(4, 16),
     retriers: pick("retriers", [0, 0, 2, 4]),
     writeRecordBytes: pick("writeRecordBytes", [3000, 1 << 25, 1 << 25]),
@@ -184,7 +190,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     requestsPerSecond: pick("requestsPerSecond", [2, 5, 10, 20]),
     keys: pick("keys", [3, 10, 40]),
     faults,
-    starved: draw("starved").chance(0.15),
+    starved: !isSpared && draw("starved").chance(0.15),
     faultIntervalMs: pick("faultInterval", [300, 1000, 3000]),
     operations,
     snapshotCount: pick("snapshotCount", [10, 50, 100, 1000, 10_000]),
@@ -227,6 +233,12 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
   return { ...drawn, ...(overrides.everything === true ? drawEverything(drawn) : {}), ...overrides };
 }
 
+/** Whether only the replicas of an ordinary run have faults, so that the voters must stay available. */
+export function sparesVoters({ replicas, faults, operations, starved, join }: SimOptions): boolean {
+  const isCalm = faults.length === 0 && !starved && operations.every((kind) => sureOperations.has(kind));
+  return replicas > 0 && isCalm && join === undefined;
+}
+
 /** Throws at an option that does not exist, and at values with which a run would check nothing. */
 export function checkOverrides(overrides: Overrides): void {
   const known = drawOptions(1, { everything: true, restored: false });
@@ -258,7 +270,7 @@ function drawEverything(drawn: SimOptions): Overrides {
     seconds: 2 * defaultSeconds,
     ...{ join, features, members },
     // A run has time for about ten incidents. With few kinds, one follows another of its kind.
-    incidents: choose(possibleIncidents({ join, features, members }), pick("incidentCount", [2, 3, 5, 8, 14])),
+    incidents: choose(possibleIncidents({ ...drawn, join, features, members }), pick("incidentCount", [2, 3, 5, 8, 14])),
     users: draw("everything users").chance(0.4),
     // Damage is an incident here. Fewer faults and requests leave time for the incidents.
     faults: drawn.faults.filter((kind) => kind !== "damage" && kind !== laggingLeader),

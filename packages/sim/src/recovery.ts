@@ -12,6 +12,7 @@ import type { Cluster, Node } from "./cluster.js";
 import { scrub } from "./damage.js";
 import type { SimOptions } from "./options.js";
 import type { RaftAuditor } from "./raft-auditor.js";
+import type { Replicas } from "./replicas.js";
 import { textOf } from "./text.js";
 import type { Workload } from "./workload.js";
 import type { World } from "./world.js";
@@ -25,6 +26,7 @@ export interface HealedRun {
   readonly auditor: Auditor;
   readonly raft: RaftAuditor;
   readonly autoOperator?: Pick<AutoOperator, "unsettled"> | undefined;
+  readonly replicas: Pick<Replicas, "unsettled">;
   /** What was reported first. */
   readonly violation: string | undefined;
   report(reason: string): void;
@@ -85,7 +87,7 @@ export class Recovery {
     const { auditor, cluster, raft, workload } = this.#run;
     if (auditor.model.permissions.isOn) return "authentication cannot be turned off";
     const { autoOperator } = this.#run;
-    const unfinished = autoOperator?.unsettled();
+    const unfinished = autoOperator?.unsettled() ?? this.#run.replicas.unsettled();
     if (unfinished !== undefined) return unfinished;
     // With --join, those for which there is no room wait.
     const members = cluster.nodes.filter((node) => !node.removed && (!autoOperator || node.member !== undefined));
@@ -136,8 +138,8 @@ export class Recovery {
 
   async #compareHashes(): Promise<void> {
     const { cluster, world } = this.#run;
-    // Learners are not asked for anything.
-    const members = cluster.nodes.filter((node) => node.serving && node.member?.isLearner === false);
+    // Other learners are not asked for anything.
+    const members = cluster.serving.filter((node) => (node.isReplica ? !node.removed : !node.member?.isLearner));
     if (members.some((node) => node.member?.alarms.has(corruptAlarm)))
       return this.#run.report("the alarm CORRUPT was raised");
     const revision = Math.min(...members.map((node) => node.member?.mvcc.currentRevision() ?? 0));

@@ -68,6 +68,8 @@ export class SimNetworkFabric {
   readonly #hosts = new Map<string, { readonly host: string; readonly target: string }>();
   /** The machines to which names lead instead of their own, by `from>name`. */
   readonly #resolved = new Map<string, string>();
+  /** Milliseconds that are added to each delivery to or from a machine. */
+  readonly #distances = new Map<string, number>();
   faults: NetworkFaults = quietNetwork;
 
   constructor(world: World, random: SimRandom) {
@@ -107,6 +109,11 @@ export class SimNetworkFabric {
   /** From now on, new connections from one machine to a name arrive at another machine, as DNS decides. */
   resolve({ at, name, to }: { readonly at: string; readonly name: string; readonly to: string }): void {
     this.#resolved.set(`${at}>${name}`, to);
+  }
+
+  /** Adds this delay to all that a machine sends or gets, until it is set again. */
+  setDistance(host: string, delayMs: number): void {
+    this.#distances.set(host, delayMs);
   }
 
   isCut(from: string, to: string): boolean {
@@ -150,7 +157,8 @@ export class SimNetworkFabric {
     }
     const { delayMs, holdChance, holdMs } = this.faults;
     const hold = holdChance > 0 && random.chance(holdChance) ? random.fraction() * holdMs : 0;
-    const arrivesAt = Math.max(notBefore, this.world.now + 0.05 + random.exponential(delayMs) + hold);
+    const distance = (this.#distances.get(from) ?? 0) + (this.#distances.get(to) ?? 0);
+    const arrivesAt = Math.max(notBefore, this.world.now + 0.05 + random.exponential(delayMs) + hold + distance);
     this.world.schedule(arrivesAt - this.world.now, action);
     return arrivesAt;
   }

@@ -12,11 +12,13 @@ import { simulateEverything } from "./everything/run.js";
 import { describeFact, type Fact } from "./history.js";
 import { isLinearizable, registersOf } from "./linearizability.js";
 import { Nemesis, type Step } from "./nemesis.js";
-import type { SimOptions } from "./options.js";
+import { type SimOptions, sparesVoters } from "./options.js";
 import { RaftAuditor } from "./raft-auditor.js";
 import { SimRandom } from "./random.js";
 import { type HealedRun, Recovery } from "./recovery.js";
+import { Replicas } from "./replicas.js";
 import { Retriers } from "./sdk/retriers.js";
+import { VoterProbe } from "./voter-probe.js";
 import { Workload } from "./workload.js";
 import { World } from "./world.js";
 
@@ -64,6 +66,8 @@ class Run implements HealedRun {
   readonly auditor: Auditor;
   readonly raft: RaftAuditor;
   readonly autoOperator: AutoOperator | undefined;
+  readonly replicas: Replicas;
+  readonly #probe: VoterProbe;
   readonly #nemesis: Nemesis;
   readonly #retriers: Retriers;
   readonly #random: SimRandom;
@@ -111,12 +115,17 @@ class Run implements HealedRun {
       model: auditor.model,
       violation,
     });
+    const note = (event: string): void => this.#say(() => `-- ${event}`);
+    const own = new SimRandom(options.seed, "replicas");
+    const caller = new Caller(this.world, own, 0.3, this.workload.administrator);
+    this.replicas = new Replicas(this.cluster, own, options, { caller: () => caller, note, violation });
+    this.#probe = new VoterProbe(this.cluster, options, { caller, violation });
     this.autoOperator = options.join && new AutoOperator(this.cluster, options, { violation });
     this.#nemesis = new Nemesis(this.cluster, this.#random.split("nemesis"), options, {
       autoOperator: this.autoOperator,
       workload: this.workload,
       revision: () => auditor.model.revision,
-      note: (event) => this.#say(() => `-- ${event}`),
+      note,
     });
   }
 
@@ -131,6 +140,8 @@ class Run implements HealedRun {
     this.workload.start();
     this.#retriers.start();
     this.#nemesis.start();
+    if (sparesVoters(this.options)) this.#probe.start([...this.cluster.nodes]);
+    this.replicas.start();
     await this.world.runUntil(this.options.seconds * 1000);
   }
 
@@ -140,6 +151,8 @@ class Run implements HealedRun {
     this.#nemesis.heal();
     this.workload.calm();
     this.#retriers.stop();
+    this.replicas.calm();
+    this.#probe.stop();
     await new Recovery(this, new Caller(this.world, this.#random.split("liveness"), 0.3)).judge();
     for (const node of this.cluster.nodes) node.running?.incarnation.kill();
     if (this.violation !== undefined) return;

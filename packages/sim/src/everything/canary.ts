@@ -33,7 +33,7 @@ export class Canary {
   }
 
   get trouble(): string | undefined {
-    const node = this.#site.members.find((each) => this.isFlipped && this.#served.get(each) !== canaryValue);
+    const node = this.#site.endpoints.find((each) => this.isFlipped && this.#served.get(each) !== canaryValue);
     return node && `${node.name} ${this.#served.has(node) ? "serves a wrong value" : "has not served the right value"}`;
   }
 

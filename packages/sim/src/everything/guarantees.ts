@@ -64,6 +64,7 @@ export const incidentKinds = [
   "manual-backup",
   "disturb-clients",
   "exceed-quota",
+  "replica-faults",
 ] as const;
 export type IncidentKind = (typeof incidentKinds)[number];
 
@@ -152,6 +153,13 @@ export const guarantees: readonly Guarantee[] = [
       "The members must run with `--join`, and the two clusters must have [different names](operations/automatic-membership.md#several-clusters) (`--initial-cluster-token`). Your cluster then keeps its members, its writes and its quorum. That holds even if the other one has the same `--join` secret or CA, or has taken over a member's address. It also holds if the other one began as a copy of yours with a forced start. Lease renewals can fail while [DNS gives the other cluster's address for your leader](operations/network.md#when-the-leaders-url-leads-to-another-server).",
     incidents: ["neighbour"],
     when: (now) => now.joins && isIntact(now),
+  },
+  {
+    fault: "A replica is slow, frozen, far away, cut off, damaged or dead",
+    outcome: "survived",
+    condition: "The voters lose no write and no availability. The clients of that replica have to use another member.",
+    incidents: ["replica-faults"],
+    when: isIntact,
   },
   {
     fault: "The backup store is down or slow, or a manual backup runs beside the continuous one",
@@ -249,12 +257,14 @@ export function possibleIncidents({
   join,
   features = [],
   members,
-}: Pick<SimOptions, "features" | "join" | "members">): readonly IncidentKind[] {
+  replicas,
+}: Pick<SimOptions, "features" | "join" | "members" | "replicas">): readonly IncidentKind[] {
   const backsUp = features.includes("backup");
   const healthy = { isComplete: true, damaged: 0, losses: 0, backsUp, hasBackup: backsUp };
   const needs: Partial<Record<IncidentKind, boolean>> = {
     "fail-one": features.includes("sdk") && members >= 3,
     "disturb-clients": features.includes("sdk"),
+    "replica-faults": replicas > 0,
     "wipe-founder": join === "one-url",
   };
   // A single member with `--join` may grow.

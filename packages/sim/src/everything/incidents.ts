@@ -10,6 +10,7 @@ import { deadlines, type IncidentKind } from "./guarantees.js";
 import { playNeighbour } from "./neighbour.js";
 import { ageKey } from "./node-host.js";
 import { endpointsFlag } from "./operator.js";
+import { playReplicaFaults } from "./replica-incident.js";
 import { type Incident, type Scene, unlessEtcdError } from "./scene.js";
 import { volumeIncidents } from "./volume-incidents.js";
 
@@ -19,6 +20,7 @@ const files = [/\/wal\//, /\/lmdb-|\/repair/, /\/index/, /backup-scratch/, /\/(C
 export const incidents: Readonly<Record<IncidentKind, Incident>> = {
   ...volumeIncidents,
   neighbour: playNeighbour,
+  "replica-faults": playReplicaFaults,
 
   async restart({ site, random }) {
     const node = random.pick(site.present);

@@ -84,7 +84,7 @@ export class Operator {
   }): Promise<void> {
     const site = this.#site;
     const isWhole = (): boolean => {
-      for (const node of site.members) if (isDamaged(node)) scrub(node);
+      for (const node of site.endpoints) if (isDamaged(node)) scrub(node);
       return site.unsettled() === undefined;
     };
     for (let round = 0; !(await site.until(round === 0 ? patienceMs : deadlines.wholeMs, isWhole)); round++) {
@@ -113,7 +113,7 @@ export class Operator {
   async restore(random: SimRandom): Promise<void> {
     const site = this.#site;
     const { flags, backups } = site;
-    for (const node of site.present) site.switchOff(node);
+    site.switchAllOff();
     site.expected = "founding";
     const histories = await backups.histories();
     const latest = histories.at(-1)?.id ?? "";
@@ -249,7 +249,7 @@ export class Operator {
   async #force(survivor: Node): Promise<"wait"> {
     const site = this.#site;
     const others = site.present.filter((node) => node !== survivor);
-    for (const node of site.present) site.switchOff(node);
+    site.switchAllOff();
     await site.sleep(100);
     site.expected = "forced start";
     survivor.flags = { "force-new-cluster": "true" };
@@ -261,7 +261,7 @@ export class Operator {
     return "wait";
   }
 
-  /** A member that is ready belongs to the cluster, is a voter, trusts its data, and has all that clients had seen. */
+  /** A member that is ready belongs to the cluster, is a voter or a replica, trusts its data, and has all that clients had seen. */
   async #checkReadiness(process: MemberProcess): Promise<void> {
     const site = this.#site;
     const { member, node, isOutsider } = process;
@@ -271,7 +271,7 @@ export class Operator {
     if (status !== 200) return;
     const fail = (what: string): void => site.report(`${node.name} is ready, but ${what}`);
     if (member.mvcc.currentRevision() < seen) fail(`lacks revision ${seen}`);
-    if (member.isLearner) fail("is a learner");
+    if (member.isLearner && !node.isReplica) fail("is a learner");
     if (wasQuarantined && member.quarantine.isActive) fail("is quarantined");
   }
 }

@@ -57,7 +57,7 @@ export class Recipes {
       this.clients.push(client);
       programs[role]({
         name,
-        etcd: new Etcd(tool.client({ nodes: () => site.members, isCut: (node) => cutFrom.has(node.name) })),
+        etcd: new Etcd(tool.client({ nodes: () => site.endpoints, isCut: (node) => cutFrom.has(node.name) })),
         random: this.#random.split(name),
         ttl: this.ttl,
         granted: (queue, key, held) => {

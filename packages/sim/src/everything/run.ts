@@ -1,6 +1,6 @@
 /**
  * A run with everything on. The members are whole programs with all their features, incidents come beside the usual
- * faults, and six promises are checked:
+ * faults, and seven promises are checked:
  *
  * 1. There is one cluster, no acknowledged write is lost, and no wrong byte is served: site.ts, timeline.ts, canary.ts.
  * 2. A lock has one holder, and long-running calls of the SDK outlive every temporary fault: recipes.ts.
@@ -8,6 +8,7 @@
  * 4. While `/readyz`, the backup lag or `doctor` say that all is well, it is: operator.ts, backup-checker.ts.
  * 5. When the faults end, the cluster becomes whole by itself or by the steps that `doctor` prints: operator.ts.
  * 6. A cluster without a fault of its own loses no member, write or availability to a neighbour: neighbour.ts.
+ * 7. Voters without a fault lose no write and no availability to any fault of a replica: replica-incident.ts.
  */
 
 import type { EtcdClient } from "@etcd-ts/client";
@@ -21,6 +22,7 @@ import type { SimOptions } from "../options.js";
 import type { RaftAuditor } from "../raft-auditor.js";
 import { SimRandom } from "../random.js";
 import { type HealedRun, Recovery } from "../recovery.js";
+import type { Replicas } from "../replicas.js";
 import type { RunOptions, RunResult } from "../simulation.js";
 import { Workload } from "../workload.js";
 import type { World } from "../world.js";
@@ -68,7 +70,11 @@ class EverythingRun implements HealedRun {
   #isHealed = false;
 
   constructor(options: SimOptions, { log }: RunOptions, loader: Loader) {
-    const site = new Site(options, { loader, log, iterationEnded: (node) => this.#nemesis.iterationEnded(node) });
+    const site = new Site(options, {
+      ...{ loader, log },
+      iterationEnded: (node) => this.#nemesis.iterationEnded(node),
+      administrator: () => this.workload.administrator,
+    });
     const random = new SimRandom(options.seed, "everything");
     this.options = options;
     this.world = site.world;
@@ -107,6 +113,10 @@ class EverythingRun implements HealedRun {
 
   get autoOperator(): AutoOperator | undefined {
     return this.#site.autoOperator;
+  }
+
+  get replicas(): Replicas {
+    return this.#site.replicas;
   }
 
   get violation(): string | undefined {
@@ -151,6 +161,7 @@ class EverythingRun implements HealedRun {
     site.cluster.start();
     this.workload.start();
     this.#nemesis.start();
+    site.replicas.start();
     if (site.has("sdk")) this.#recipes.start();
     this.#sample();
 
@@ -161,6 +172,7 @@ class EverythingRun implements HealedRun {
     site.note("heal");
     this.#nemesis.heal();
     this.workload.calm();
+    site.replicas.calm();
     site.bucket.fault = undefined;
     await this.#operator.makeWhole({ mayHelp: false });
     if (site.has("sdk")) await this.#recipes.judge();

@@ -5,12 +5,15 @@
 
 import { EntryType, noLimit } from "@etcd-ts/raft";
 import { BootstrapError, type EnteredMember, isDamage, MemberMetrics } from "@etcd-ts/server/internal";
+import type { Account } from "../accounts.js";
 import { AutoOperator } from "../auto-operator.js";
+import { Caller } from "../client.js";
 import { Cluster, isDiskError, type LaunchParts, type Node, type Running } from "../cluster.js";
 import { isDamaged } from "../damage.js";
 import { founderCount, founderNames } from "../join-setup.js";
 import type { Feature, SimOptions } from "../options.js";
 import { SimRandom } from "../random.js";
+import { Replicas } from "../replicas.js";
 import type { ClientNetwork } from "../sdk/transport.js";
 import { World } from "../world.js";
 import { BackupChecker } from "./backup-checker.js";
@@ -27,6 +30,8 @@ export interface SitePorts {
   readonly loader: Loader;
   readonly log: ((line: string) => void) | undefined;
   iterationEnded(node: Node): void;
+  /** As whom the operator calls. It is undefined in a run without users. */
+  administrator(): Account | undefined;
 }
 
 const restartDelayMs = 500;
@@ -39,6 +44,7 @@ export class Site {
   readonly loader: Loader;
   readonly backups: BackupChecker;
   readonly canary: Canary;
+  readonly replicas: Replicas;
   /** Oldest first. */
   readonly timelines: Timeline[] = [];
   autoOperator: AutoOperator | undefined;
@@ -92,6 +98,12 @@ export class Site {
     });
     this.backups = new BackupChecker(this);
     this.canary = new Canary(this);
+    const own = new SimRandom(options.seed, "replicas");
+    this.replicas = new Replicas(this.cluster, own, options, {
+      caller: () => new Caller(this.world, own, 0.3, ports.administrator()),
+      note: (event) => this.note(event),
+      violation,
+    });
     this.autoOperator = this.#newAutoOperator();
     this.flags = {
       ...(options.join === undefined ? {} : { "join-stable-time": "1500ms" }),
@@ -109,12 +121,17 @@ export class Site {
     return this.timelines.at(-1);
   }
 
-  /** The machines that are switched on. */
+  /** The machines that are switched on, except for the replicas. */
   get present(): readonly Node[] {
-    return this.cluster.nodes.filter(({ removed }) => !removed);
+    return this.cluster.nodes.filter(({ removed, isReplica }) => !removed && !isReplica);
   }
 
-  /** The machines of the cluster's members. */
+  /** The machines that clients use. */
+  get endpoints(): readonly Node[] {
+    return [...this.members, ...this.replicas.nodes];
+  }
+
+  /** The machines of the cluster's members, except for the replicas. */
   get members(): readonly Node[] {
     const table = this.autoOperator?.table;
     return this.present.filter(({ peerUrl }) => table?.some(({ peerUrls }) => peerUrls.includes(peerUrl)) ?? true);
@@ -178,12 +195,12 @@ export class Site {
 
   /** Why the cluster is not whole; undefined when it is. Damage that a scrub does not find has hit nothing that is in use. */
   unsettled(): string | undefined {
-    return this.troubles()[0] ?? this.autoOperator?.unsettled() ?? this.canary.trouble;
+    return this.troubles()[0] ?? this.autoOperator?.unsettled() ?? this.replicas.unsettled() ?? this.canary.trouble;
   }
 
   /** All volumes are lost. Empty machines take the founders' places. */
   loseCluster(random: SimRandom): void {
-    for (const node of this.present) this.switchOff(node);
+    this.switchAllOff();
     const [{ initialCluster = "" } = {}] = this.cluster.nodes;
     for (const name of founderNames(this.options)) {
       const node = this.cluster.addNode(name, false, initialCluster);
@@ -206,6 +223,11 @@ export class Site {
   switchOff(node: Node): void {
     node.removed = true;
     this.cluster.crash(node, { losesPower: false, downMs: 0 });
+  }
+
+  /** The replicas stay off, because they belong to the cluster that ends here. */
+  switchAllOff(): void {
+    for (const node of [...this.present, ...this.replicas.nodes]) this.switchOff(node);
   }
 
   switchOn(node: Node): void {
@@ -332,6 +354,8 @@ export class Site {
     if (isRefusal) this.refusals.set(node, error.message);
     if (
       !isFault &&
+      // The members may have changed since the operator wrote --initial-cluster.
+      !(node.isReplica && node.memberId === undefined && error instanceof BootstrapError) &&
       !(isRemoved && this.autoOperator !== undefined) &&
       !(isRefusal && (this.toleratesRefusal || this.staleIds.has(node)))
     )

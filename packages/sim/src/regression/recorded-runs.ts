@@ -15,6 +15,7 @@ export const regressionOverrides: Overrides = {
   detachedHashes: false,
   walCatchUpBytesMax: 0,
   retriers: 0,
+  replicas: 0,
   coldDisk: false,
 };
 

@@ -19,6 +19,7 @@ function optionsOf(seed: number, leases: boolean): SimOptions {
     ...drawOptions(seed, {
       seconds: 10,
       members: 3,
+      replicas: 0,
       clients: 10,
       requestsPerSecond: 20,
       leases,

@@ -23,7 +23,7 @@ export class Scenario {
 
   constructor(seed: number, overrides: Overrides = {}) {
     const random = new SimRandom(seed, "stall");
-    const drawn = drawOptions(seed, { members: 3, faults: [], operations: [] });
+    const drawn = drawOptions(seed, { members: 3, replicas: 0, faults: [], operations: [] });
     const options = {
       ...drawn,
       heartbeatMs,

@@ -1,0 +1,48 @@
+/** The replicas suffer one fault after another while the voters have none. The voters must not notice. */
+
+import type { Node } from "../cluster.js";
+import { strikeReplica } from "../replica-faults.js";
+import { VoterProbe } from "../voter-probe.js";
+import { deadlines } from "./guarantees.js";
+import { type Scene, unlessEtcdError } from "./scene.js";
+
+/** Members compare the hashes of compactions every two seconds. */
+const hashCheckMs = 5000;
+
+export async function playReplicaFaults(scene: Scene): Promise<void> {
+  const { site, random, caller } = scene;
+  if (!(await scene.calm()) || site.replicas.nodes.length === 0) return;
+  const probe = new VoterProbe(site.cluster, site.options, { caller, violation: (reason) => site.report(reason) });
+  probe.start(site.members);
+  if (random.chance(0.4)) await giveWrongValue(scene, random.pick(site.replicas.nodes));
+  let endsAtMs = 0;
+  for (let left = random.between(1, 4); left > 0 && site.replicas.nodes.length > 0; left--) {
+    const durationMs = random.between(300, 6000);
+    site.note(strikeReplica(site.cluster, random.pick(site.replicas.nodes), durationMs, random));
+    endsAtMs = Math.max(endsAtMs, site.world.now + durationMs);
+    await site.sleep(random.exponential(1000));
+  }
+  await site.sleep(Math.max(0, endsAtMs - site.world.now) + 1000);
+  probe.stop();
+}
+
+/**
+ * The replica starts without its own check on data that no checksum shows to be wrong, so that the leader finds them. It
+ * may respond as a release that cannot repair itself.
+ */
+async function giveWrongValue({ site, random, client }: Scene, node: Node): Promise<void> {
+  const isEarlier = random.chance(0.5);
+  site.note(`${node.name} gets a wrong value${isEarlier ? ", and cannot repair itself" : ""}`);
+  site.switchOff(node);
+  await site.canary.makeEarlier(node, { flips: true });
+  node.wasDamaged = true;
+  node.flags = { "feature-gates": "InitialCorruptCheck=false" };
+  if (isEarlier) site.earlierReleases.add(node);
+  site.switchOn(node);
+  await site.until(deadlines.wholeMs, () => node.serving || node.removed);
+  await client.kv.compact(site.timeline?.model.revision ?? 1).catch(unlessEtcdError);
+  await site.sleep(hashCheckMs);
+  node.flags = {};
+  site.earlierReleases.delete(node);
+  site.cluster.crash(node, { losesPower: false, downMs: 100 });
+}
