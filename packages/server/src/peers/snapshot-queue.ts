@@ -22,7 +22,7 @@ export interface SnapshotRequest {
 export interface Transfer {
   /** Resolves to whether the snapshot has arrived. Never rejects. */
   readonly ended: Promise<boolean>;
-  /** When the receiver last took a piece. It is undefined until the first piece is ready. */
+  /** When the receiver last took a piece. It is undefined until the database is ready to be sent. */
   progressedAtMs(): number | undefined;
   abandon(reason: string): void;
 }

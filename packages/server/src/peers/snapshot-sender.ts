@@ -110,6 +110,7 @@ export class SnapshotSender {
         metrics.sentBytes += size;
         progressedAtMs = clock.now();
       });
+      progressedAtMs = clock.now();
       patience.begin();
       const pieces = patience.during(body);
       const sent =

@@ -12,6 +12,7 @@ import { permissionsBugs } from "./bugs/permissions.js";
 import { raftBugs } from "./bugs/raft.js";
 import { readsBugs } from "./bugs/reads.js";
 import { repairBugs } from "./bugs/repair.js";
+import { replicasBugs } from "./bugs/replicas.js";
 import { retriesBugs } from "./bugs/retries.js";
 import { watchBugs } from "./bugs/watch.js";
 
@@ -26,6 +27,7 @@ export const bugs: readonly Bug[] = [
   ...watchBugs,
   ...leasesBugs,
   ...membershipBugs,
+  ...replicasBugs,
   ...networkBugs,
   ...permissionsBugs,
   ...everythingBugs,
