@@ -270,7 +270,10 @@ function drawEverything(drawn: SimOptions): Overrides {
     seconds: 2 * defaultSeconds,
     ...{ join, features, members },
     // A run has time for about ten incidents. With few kinds, one follows another of its kind.
-    incidents: choose(possibleIncidents({ ...drawn, join, features, members }), pick("incidentCount", [2, 3, 5, 8, 14])),
+    incidents: choose(
+      possibleIncidents({ ...drawn, join, features, members }),
+      pick("incidentCount", [2, 3, 5, 8, 14]),
+    ),
     users: draw("everything users").chance(0.4),
     // Damage is an incident here. Fewer faults and requests leave time for the incidents.
     faults: drawn.faults.filter((kind) => kind !== "damage" && kind !== laggingLeader),

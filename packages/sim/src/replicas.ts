@@ -1,27 +1,23 @@
 /**
- * The operator of a run's replicas. It adds each with `member add --learner` and starts it a little later. A replica that
+ * The operator of a run's replicas. It adds each as a learner and starts it a little later. A replica that
  * was removed, as `--join` does with a silent one, is replaced by a new machine. No replica may ever be promoted, or be
  * named by an alarm.
  */
 
-import { cluster as clusterService } from "@etcd-ts/api";
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
 import type { Member } from "@etcd-ts/server/internal";
-import type { Member as ClusterMember } from "@etcd-ts/store";
-import type { Caller } from "./client.js";
+import { addMemberChange, type Member as ClusterMember } from "@etcd-ts/store";
 import { type Cluster, type Node, peerUrlOf } from "./cluster.js";
 import type { SimOptions } from "./options.js";
 import type { SimRandom } from "./random.js";
 
 export interface ReplicasPorts {
-  /** It calls as root. */
-  caller(): Caller;
   note(event: string): void;
   violation(reason: string): void;
 }
 
 const lookMs = 200;
-const addTimeoutMs = 5000;
+const addTimeoutMs = 2000;
 /** The time from the addition of a replica to its start, on average. */
 const startDelayMs = 300;
 /** No more are added in one run. */
@@ -38,7 +34,8 @@ export class Replicas {
   readonly #wanted: number;
   readonly #ports: ReplicasPorts;
   readonly #ids = new Map<Node, bigint>();
-  #isAdding = false;
+  /** Until then the last addition may still be committed. */
+  #addingUntilMs = 0;
   #isCalm = false;
 
   constructor(cluster: Cluster, random: SimRandom, options: SimOptions, ports: ReplicasPorts) {
@@ -57,11 +54,11 @@ export class Replicas {
     if (this.#wanted === 0) return;
     this.#cluster.world.schedule(lookMs, () => this.start());
     const { leader } = this.#cluster;
-    if (leader?.member === undefined || !leader.serving) return;
+    if (leader?.member === undefined || !leader.serving || leader.running?.incarnation.paused === true) return;
     for (const node of this.nodes) this.#check(node, leader.member);
     const next = this.#added();
     if (next !== undefined) this.#switchOn(next.id);
-    else if (this.nodes.length < this.#wanted) this.#add(leader);
+    else if (this.nodes.length < this.#wanted) this.#add(leader.member);
   }
 
   /** Adds no more. */
@@ -76,11 +73,15 @@ export class Replicas {
     return late && `the replica ${late.name} does not serve`;
   }
 
+  get #isAdding(): boolean {
+    return this.#cluster.world.now < this.#addingUntilMs;
+  }
+
   get #nextName(): string {
     return `r${this.#ids.size + 1}`;
   }
 
-  /** The replica that the leader lists and that has no machine yet. The response to its addition may have been lost. */
+  /** The replica that the leader lists and that has no machine yet. */
   #added(): ClusterMember | undefined {
     const url = peerUrlOf(this.#nextName);
     return this.#cluster.leader?.member?.membership.members().find(({ peerUrls }) => peerUrls.includes(url));
@@ -96,19 +97,22 @@ export class Replicas {
     this.#cluster.retire(node);
   }
 
-  /** A repeat is refused, because the URL is taken. */
-  #add(leader: Node): void {
+  /**
+   * It proposes what `member add --learner` does, because that call is refused in a cluster's first five seconds. A repeat
+   * is refused, because the URL is taken.
+   */
+  #add(leader: Member): void {
     if (this.#isAdding || this.#isCalm || this.#ids.size >= machinesMax) return;
-    this.#isAdding = true;
-    const request = { peerUrls: [peerUrlOf(this.#nextName)], isLearner: true };
-    this.#ports.caller().unary(leader, clusterService.memberAdd, request, addTimeoutMs, () => {
-      this.#isAdding = false;
-    });
+    this.#addingUntilMs = this.#cluster.world.now + addTimeoutMs;
+    const id = BigInt(this.#random.between(1, 2 ** 30));
+    const learner = { id, peerUrls: [peerUrlOf(this.#nextName)], isLearner: true, name: "", clientUrls: [] };
+    leader.proposeConfChange(addMemberChange(learner), () => {});
   }
 
   #switchOn(id: bigint): void {
     const node = this.#cluster.addReplica(this.#nextName);
     this.#ids.set(node, id);
+    this.#addingUntilMs = 0;
     this.#ports.note(`the replica ${node.name} was added`);
     this.#cluster.world.schedule(this.#random.exponential(startDelayMs), () => this.#cluster.boot(node));
   }

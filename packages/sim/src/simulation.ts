@@ -118,7 +118,7 @@ class Run implements HealedRun {
     const note = (event: string): void => this.#say(() => `-- ${event}`);
     const own = new SimRandom(options.seed, "replicas");
     const caller = new Caller(this.world, own, 0.3, this.workload.administrator);
-    this.replicas = new Replicas(this.cluster, own, options, { caller: () => caller, note, violation });
+    this.replicas = new Replicas(this.cluster, own, options, { note, violation });
     this.#probe = new VoterProbe(this.cluster, options, { caller, violation });
     this.autoOperator = options.join && new AutoOperator(this.cluster, options, { violation });
     this.#nemesis = new Nemesis(this.cluster, this.#random.split("nemesis"), options, {

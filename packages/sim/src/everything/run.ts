@@ -70,11 +70,7 @@ class EverythingRun implements HealedRun {
   #isHealed = false;
 
   constructor(options: SimOptions, { log }: RunOptions, loader: Loader) {
-    const site = new Site(options, {
-      ...{ loader, log },
-      iterationEnded: (node) => this.#nemesis.iterationEnded(node),
-      administrator: () => this.workload.administrator,
-    });
+    const site = new Site(options, { loader, log, iterationEnded: (node) => this.#nemesis.iterationEnded(node) });
     const random = new SimRandom(options.seed, "everything");
     this.options = options;
     this.world = site.world;

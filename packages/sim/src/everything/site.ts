@@ -5,9 +5,7 @@
 
 import { EntryType, noLimit } from "@etcd-ts/raft";
 import { BootstrapError, type EnteredMember, isDamage, MemberMetrics } from "@etcd-ts/server/internal";
-import type { Account } from "../accounts.js";
 import { AutoOperator } from "../auto-operator.js";
-import { Caller } from "../client.js";
 import { Cluster, isDiskError, type LaunchParts, type Node, type Running } from "../cluster.js";
 import { isDamaged } from "../damage.js";
 import { founderCount, founderNames } from "../join-setup.js";
@@ -30,8 +28,6 @@ export interface SitePorts {
   readonly loader: Loader;
   readonly log: ((line: string) => void) | undefined;
   iterationEnded(node: Node): void;
-  /** As whom the operator calls. It is undefined in a run without users. */
-  administrator(): Account | undefined;
 }
 
 const restartDelayMs = 500;
@@ -98,9 +94,7 @@ export class Site {
     });
     this.backups = new BackupChecker(this);
     this.canary = new Canary(this);
-    const own = new SimRandom(options.seed, "replicas");
-    this.replicas = new Replicas(this.cluster, own, options, {
-      caller: () => new Caller(this.world, own, 0.3, ports.administrator()),
+    this.replicas = new Replicas(this.cluster, new SimRandom(options.seed, "replicas"), options, {
       note: (event) => this.note(event),
       violation,
     });
@@ -282,9 +276,10 @@ export class Site {
     const process = new MemberProcess(node, running);
     this.#processes.set(node, process);
     running.incarnation.onDeath(() => this.#processes.delete(node));
+    const shared = Object.entries(this.flags).filter(([flag]) => !node.isReplica || !/^(join|restore)-/.test(flag));
     process.start({
       ...{ ...parts, loader: this.loader, bucket: this.bucket },
-      flags: { ...this.flags, ...node.flags },
+      flags: { ...Object.fromEntries(shared), ...node.flags },
       isEarlierRelease: () => this.earlierReleases.has(node),
       opened: (entered) => this.#opened(process, entered),
       ended: (error, isRemoved) => this.#ended(node, running, error, isRemoved),

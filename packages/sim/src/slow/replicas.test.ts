@@ -87,14 +87,21 @@ test("replicas that take nothing delay no voter, and another replica only for a 
   await scenario.run(2000);
   expect(snapshots.begun).toHaveLength(1);
   cluster.boot(follower);
-  await scenario.until("the voter has caught up", 3000, () => follower.member?.appliedIndex === leader.member.appliedIndex);
+  await scenario.until(
+    "the voter has caught up",
+    3000,
+    () => follower.member?.appliedIndex === leader.member.appliedIndex,
+  );
   expect(snapshots.begun.slice(1)).toEqual([follower.name]);
   await scenario.until("the next replica's turn", 31_000, () => snapshots.begun.length === 3);
   expect(new Set(snapshots.begun).size).toBe(3);
 });
 
 test("--join keeps a replica that starts late or restarts, and replaces a dead voter beside it", async () => {
-  const { scenario, cluster, leader, follower, snapshots, add, addHung, stop } = await start({ join: "urls", replicas: 2 });
+  const { scenario, cluster, leader, follower, snapshots, add, addHung, stop } = await start({
+    join: "urls",
+    replicas: 2,
+  });
   const replica = await add("r1");
   await scenario.run(1000);
   cluster.boot(replica);
