@@ -163,26 +163,21 @@ export const defaultSeconds = 20;
 /** The options of a seed; `overrides` shrink or fix some of them, without shifting the others. */
 export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions {
   const { draw, pick, choose } = drawsOf(seed);
-  const some = <T extends string>(values: readonly T[], chance: number): readonly T[] =>
-    values.filter((value) => draw(value).chance(chance));
   const heartbeatMs = pick("heartbeat", [20, 100, 100, 200]);
   const onlySure = draw("onlySure").chance(0.15);
   // Few kinds, so that each comes often: many at once hide what one alone would show.
   const possibleFaults = onlySure ? faultKinds.filter((kind) => sureFaults.has(kind)) : faultKinds;
-  const replicas = overrides.replicas ?? pick("replicas", [0, 0, 0, 0, 1, 1, 2, 3]);
-  // See `sparesVoters`. A run with everything on has an incident for that.
-  const isSpared = replicas > 0 && overrides.everything !== true && draw("sparesVoters").chance(0.3);
-  const faults: FaultKind[] = isSpared ? [] : [...choose(possibleFaults, pick("faultCount", [0, 1, 1, 2, 2, 4, 8]))];
+  const faults: FaultKind[] = [...choose(possibleFaults, pick("faultCount", [0, 1, 1, 2, 2, 4, 8]))];
   const applyUnitsPerTurn = pick("applyUnits", [4, 3000, 3000]);
-  if (applyUnitsPerTurn === 4 && !onlySure && !isSpared && draw(laggingLeader).chance(0.4)) faults.push(laggingLeader);
-  const operations = some(operationKinds, 0.5).filter((kind) => !(onlySure || isSpared) || sureOperations.has(kind));
+  if (applyUnitsPerTurn === 4 && !onlySure && draw(laggingLeader).chance(0.4)) faults.push(laggingLeader);
+  const operations = operationKinds.filter((kind) => draw(kind).chance(0.5) && (!onlySure || sureOperations.has(kind)));
   const leases = onlySure || draw("leases").chance(0.7);
   const isSure = faults.every((kind) => sureFaults.has(kind)) && operations.every((kind) => sureOperations.has(kind));
   const drawn: SimOptions = {
     seed,
     seconds: defaultSeconds,
     members: pick("members", [1, 3, 3, 3, 5] as const),
-    replicas,
+    replicas: overrides.replicas ?? pick("replicas", [0, 0, 0, 0, 1, 1, 2, 3]),
     clients: draw("clients").between(4, 16),
     retriers: pick("retriers", [0, 0, 2, 4]),
     writeRecordBytes: pick("writeRecordBytes", [3000, 1 << 25, 1 << 25]),
@@ -190,7 +185,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     requestsPerSecond: pick("requestsPerSecond", [2, 5, 10, 20]),
     keys: pick("keys", [3, 10, 40]),
     faults,
-    starved: !isSpared && draw("starved").chance(0.15),
+    starved: draw("starved").chance(0.15),
     faultIntervalMs: pick("faultInterval", [300, 1000, 3000]),
     operations,
     snapshotCount: pick("snapshotCount", [10, 50, 100, 1000, 10_000]),
@@ -230,7 +225,13 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     operationIntervalMs: pick("operationInterval", [200, 700, 2000]),
     only: undefined,
   };
-  return { ...drawn, ...(overrides.everything === true ? drawEverything(drawn) : {}), ...overrides };
+  return { ...drawn, ...(overrides.everything === true ? drawEverything(drawn) : drawSparing(drawn)), ...overrides };
+}
+
+/** Some runs with replicas leave the voters alone. A run with everything on has an incident for that. */
+function drawSparing({ seed, replicas, operations }: SimOptions): Overrides {
+  if (replicas === 0 || !drawsOf(seed).draw("sparesVoters").chance(0.3)) return {};
+  return { faults: [], starved: false, operations: operations.filter((kind) => sureOperations.has(kind)) };
 }
 
 /** Whether only the replicas of an ordinary run have faults, so that the voters must stay available. */

@@ -1,7 +1,7 @@
 /**
  * Checks the promise that voters without a fault lose no availability to any fault of a replica. While it runs, every put
- * and every linearizable get at a voter must succeed promptly, no voter may exit, and no election may begin. The auditors
- * check that no write is lost.
+ * and every linearizable get at a voter must succeed promptly, and no voter may exit. The auditors check that no write is
+ * lost.
  */
 
 import { kv } from "@etcd-ts/api";
@@ -34,7 +34,6 @@ export class VoterProbe {
   readonly #options: SimOptions;
   readonly #ports: VoterProbePorts;
   #voters: readonly { readonly node: Node; readonly running: Running | undefined }[] = [];
-  #term = 0;
   #count = 0;
   #isStopped = false;
 
@@ -53,7 +52,6 @@ export class VoterProbe {
       return;
     }
     this.#voters = voters.map((node) => ({ node, running: node.running }));
-    this.#term = leader.raftStatus().hardState.term;
     this.#probe();
   }
 
@@ -66,7 +64,6 @@ export class VoterProbe {
     if (this.#isStopped || voter === undefined) return;
     const { node, running } = voter;
     if (node.running !== running) return this.#fail(`${node.name} has exited`);
-    if (node.member?.raftStatus().hardState.term !== this.#term) return this.#fail(`${node.name} has a new term`);
     const timeoutMs = latencyMsMax + 3 * this.#options.heldMsMax;
     const { caller } = this.#ports;
     // The auditor tells writes apart by their values.

@@ -76,6 +76,11 @@ function sourceImages(): ImageMaker {
   });
 }
 
+/** Raft waits for a snapshot to reach the voter 2. */
+function raftStatus() {
+  return { hardState: { term: 3 }, progress: [{ id: 2n, state: "snapshot", isLearner: false }] };
+}
+
 /** Sends a snapshot from member 1 to member 2 over a network that delivers what `alter` makes of it. */
 async function transfer(alter: Alter, clock: Clock = env.clock, accepted = "", intercept = (_request) => undefined) {
   const membership = new Membership(source);
@@ -131,8 +136,7 @@ async function transfer(alter: Alter, clock: Clock = env.clock, accepted = "", i
       const sending = {
         digest: env.digest,
         membership,
-        raftStatus: () => ({ hardState: { term: 3 }, progress: [{ id: 2n, state: "snapshot", isLearner: false }] }),
-        holdLog: () => () => {},
+        ...{ raftStatus, holdLog: () => () => {} },
         quarantine: { data: { copyingTo: async () => ({ state: "confirmed", sharesVoteWith: [] }) } },
         images: sourceImages(),
         reportUnreachable: (id: bigint) => reports.push(`unreachable ${id}`),

@@ -21,6 +21,7 @@ test("the steps that doctor prints bring back a lost quorum", async () => {
   const options = drawOptions(1, {
     ...all,
     features: [],
+    replicas: 0,
     join: "urls",
     seconds: 8,
     faults: [],
