@@ -3,6 +3,7 @@
  * configured size. The design is in docs/internals/automatic-membership.md.
  */
 
+import { assert } from "@etcd-ts/api";
 import { heldAtStart } from "@etcd-ts/api/internal";
 import { OtherLogError } from "../bootstrap/matching-snapshot-record.js";
 import type { Admission } from "../bootstrap/open-log.js";
@@ -19,26 +20,19 @@ import { clusterNameOf } from "./cluster-name.js";
 import { ClusterSize } from "./cluster-size.js";
 import { hex, readToken, StatusExchange } from "./exchange.js";
 import { ForceHistory } from "./force-history.js";
-import { clearForceSpent, isForceNeeded, markForceSpent } from "./forced-start.js";
+import { clearForceSpent, decideOnForce, markForceSpent } from "./forced-start.js";
 import { judgeIdentity } from "./identity.js";
-import {
-  type AdmittedRecord,
-  type FoundedRecord,
-  type JoinRecord,
-  readRecord,
-  removedRecord,
-  removeRecord,
-  writeRecord,
-} from "./join-record.js";
+import { gatherFacts } from "./identity-facts.js";
+import { type Decision, type JoinRecord, readRecord, removeRecord, writeRecord } from "./join-record.js";
 import { type Checked, MemberDuties } from "./member-duties.js";
 import { loggedClusterId, memberFiles, setAside } from "./member-files.js";
-import { hasLeftLocalUrl } from "./member-move.js";
+import { hasMoved } from "./member-move.js";
 import { type Founding, idOf, type Status, type StatusRequest, tableOf } from "./messages.js";
 import { Newcomer, type NewcomerOptions } from "./newcomer.js";
 import { claimOf, ownIdentity } from "./own-identity.js";
 import { type JoinParts, longListenMs, type RunningMember } from "./parts.js";
 import { SharedPeerPort } from "./shared-peer-port.js";
-import { checkAtStart, type StartOutcome } from "./start-check.js";
+import { checkAtStart } from "./start-check.js";
 import { StepLog } from "./step-log.js";
 
 export interface OpenPorts<Opened> {
@@ -53,8 +47,6 @@ export interface OpenPorts<Opened> {
   /** The member must stop: it has been removed, or for the given reason. */
   removed(reason?: string): void;
 }
-
-type Decision = FoundedRecord | AdmittedRecord;
 
 /** This is enough for a name lookup and a TLS handshake on a busy machine. */
 const timeoutMsMin = 5000;
@@ -144,9 +136,9 @@ export class AutoMembership {
     return this.#port.close();
   }
 
-  /** Raft reports that the member was removed. It stops, and its next start verifies that. */
+  /** Raft reports that the member was removed. */
   noteRemoval(): void {
-    this.#duties?.noteRemoval();
+    void this.#duties?.watch.handleRemovalReport();
   }
 
   async #openUnderLock<Opened extends RunningMember>(ports: OpenPorts<Opened>): Promise<Checked<Opened>> {
@@ -156,8 +148,13 @@ export class AutoMembership {
     const files = await memberFiles(env.disk, config);
     const decision = record?.kind === "founded" || record?.kind === "admitted" ? record : undefined;
     if (!config.forceNewCluster) await clearForceSpent(this.#parts);
-    else if (files === "log") await this.#considerForce(ports);
-    // The operator's choice of these files goes before anything that was recorded.
+    else if (files === "log") {
+      // While it asks the others, its responses tell them that it has the flag.
+      this.#isForcing = true;
+      await this.#listen(ports);
+      this.#isForcing = await decideOnForce(this.#parts);
+    }
+    // With either flag the operator has chosen these files, which overrides whatever was recorded.
     const isForced = this.#isForcing || (files === "log" && config.unsafeRejoin);
     if (decision?.hasStarted === false && !isForced) return this.#openFirstTime(ports, decision, { isResumed: true });
     if (files === "none")
@@ -181,69 +178,39 @@ export class AutoMembership {
       if (isForced || !hasLostRecords(error)) throw error;
       return this.#enterAgain(ports, error.message);
     }
-    if (this.#isForcing) return this.#forced(ports, opened);
+    if (this.#isForcing) {
+      await orAbandon(ports, opened, markForceSpent(this.#parts));
+      const own = ownIdentity(this.#parts, opened, []);
+      return { opened, admitted: [], hasMoved: hasMoved(own, judgeIdentity(gatherFacts(own, [], {}))) };
+    }
     return this.#check(ports, opened, isForced ? undefined : record, async () => {
-      // A removal that no member confirms does not count: the others may not have applied it, and need this member's
-      // vote.
+      // Whatever was recorded against the member has not held up. If nobody confirms a removal, the others may need this vote.
       if (record !== undefined && decision === undefined) await removeRecord(env.disk, config.dataDir);
     });
   }
 
-  async #considerForce(ports: Pick<OpenPorts<unknown>, "listenUrls">): Promise<void> {
-    this.#isForcing = true;
-    await this.#listen(ports);
-    this.#isForcing = await isForceNeeded(this.#parts);
-  }
-
-  async #forced<Opened extends RunningMember>(ports: OpenPorts<Opened>, opened: Opened): Promise<Checked<Opened>> {
-    await orAbandon(ports, opened, markForceSpent(this.#parts));
-    const own = ownIdentity(this.#parts, opened, []);
-    const hasMoved = judgeIdentity(own, []).kind === "elsewhere" || hasLeftLocalUrl(own);
-    return { opened, admitted: [], hasMoved };
-  }
-
-  /** Gives the member itself once it may start and `beforeStart` has run, or the one that it has become under a new id. */
+  /** Checks the member's identity. If it may run, this calls `beforeStart`. If it is obsolete, it joins under a new id. */
   async #check<Opened extends RunningMember>(
     ports: OpenPorts<Opened>,
     opened: Opened,
     record: JoinRecord | undefined,
     beforeStart: () => Promise<void>,
   ): Promise<Checked<Opened>> {
-    const { env, config } = this.#parts;
-    const admitted = record?.kind === "admitted" ? tableOf(record) : [];
     const checking = { opened, heldFor: undefined as string | undefined };
-    let hasRecordedFinding = false;
-    const check = async (): Promise<StartOutcome> => {
+    const check = async () => {
       await this.#listen(ports);
-      const outcome = await checkAtStart(this.#parts, {
-        own: () => ownIdentity(this.#parts, opened, admitted),
-        contacts: record?.kind === "removed" ? record.contacts : [],
-        displacement: record?.kind === "duplicate" || record?.kind === "superseded" ? record : undefined,
-        noteDisplacement: (found) => {
-          hasRecordedFinding = true;
-          return writeRecord(env.disk, config.dataDir, found);
-        },
-        held: (reason) => {
-          checking.heldFor = reason;
-          env.logger.log("warn", "automatic membership: this member waits, and sends no Raft message", { reason });
-        },
+      const outcome = await checkAtStart(this.#parts, opened, record, (reason) => {
+        checking.heldFor = reason;
       });
-      // The finding has ended, so the record that it has replaced holds again.
-      if (outcome.kind === "start" && hasRecordedFinding)
-        await (record ? writeRecord(env.disk, config.dataDir, record) : removeRecord(env.disk, config.dataDir));
-      if (outcome.kind === "start") await beforeStart();
-      else await writeRecord(env.disk, config.dataDir, removedRecord(opened.member, outcome.urls, outcome));
+      if ("opened" in outcome) await beforeStart();
       return outcome;
     };
     this.#checking = checking;
     const outcome = await orAbandon(ports, opened, check());
     this.#checking = undefined;
-    if (outcome.kind === "start") {
-      opened.peers.requireOfCandidates(outcome.committed);
-      return { opened, admitted, hasMoved: outcome.hasMoved };
-    }
+    if ("opened" in outcome) return outcome;
     await ports.abandon(opened);
-    return this.#enterAgain(ports, outcome.reason, { contacts: outcome.urls, forceId: outcome.forceId });
+    return this.#enterAgain(ports, outcome.reason, outcome);
   }
 
   async #enterAgain<Opened extends RunningMember>(
@@ -278,7 +245,7 @@ export class AutoMembership {
     this.#newcomer = undefined;
     this.#founding = recorded.kind === "founded" ? recorded.founding : undefined;
     await this.#listen(ports);
-    const decision = recorded.kind === "admitted" && recorded.mustSetAside ? await this.#setAside(recorded) : recorded;
+    const decision = await this.#setAsideIfDue(recorded);
     await this.#parts.history.begin(decision.kind === "admitted" ? (decision.forceId ?? "") : "");
     if (decision.kind === "founded") await ports.restore(founderConfig(this.#config, decision.founding));
     const opened = await this.#assemble(ports, decision);
@@ -302,8 +269,13 @@ export class AutoMembership {
     return { ...this.#parts.config, forceNewCluster: this.#isForcing };
   }
 
-  async #setAside(record: AdmittedRecord): Promise<AdmittedRecord> {
+  /** A former member's files move only after a cluster has admitted the new id. */
+  async #setAsideIfDue(record: Decision): Promise<Decision> {
+    if (record.kind !== "admitted" || !record.mustSetAside) return record;
     const { env, config, steps } = this.#parts;
+    assert(!record.hasStarted, "files are set aside only before the new id has a log");
+    assert(this.#checking === undefined, "no member is open on files that are set aside");
+    assert(!this.#isForcing, "the files of a forced start are not set aside");
     const path = await setAside(env.disk, config);
     const done = { ...record, mustSetAside: false };
     await writeRecord(env.disk, config.dataDir, done);

@@ -7,9 +7,9 @@ test("a URL counts as leading to this process only while requests arrive at it",
   const callers = new Callers(clock, 1000, "");
   callers.noteRequest({ recipientUrl: "http://a:2380" });
   await clock.advance(1000);
-  expect(["http://a:2380", "http://b:2380"].map((url) => callers.wasRecentlyReachedAt(url))).toEqual([true, false]);
+  expect(callers.recentlyReachedUrls).toEqual(["http://a:2380"]);
   await clock.advance(1);
-  expect(callers.wasRecentlyReachedAt("http://a:2380")).toBe(false);
+  expect(callers.recentlyReachedUrls).toEqual([]);
 });
 
 test("a sender's URL is given only if it is valid, and only the latest senders are kept", () => {

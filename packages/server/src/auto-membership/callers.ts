@@ -50,8 +50,8 @@ export class Callers {
     return [...this.#reached.keys()];
   }
 
-  wasRecentlyReachedAt(url: string): boolean {
-    return this.#clock.now() - (this.#reached.get(url) ?? Number.NEGATIVE_INFINITY) <= this.#keptMs;
+  get recentlyReachedUrls(): readonly string[] {
+    return [...this.#reached].filter(([, time]) => this.#clock.now() - time <= this.#keptMs).map(([url]) => url);
   }
 
   noteRequest({ senderUrl, leaderUrl, recipientUrl, clusterName = this.#clusterName }: StatusRequest): void {

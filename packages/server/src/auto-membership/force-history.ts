@@ -1,8 +1,9 @@
 /**
- * `DATA_DIR/JOIN.history`. A forced start keeps the cluster id, so it also draws a random force id, which later members
- * copy. That tells the forced cluster from the one that it has left. A missing or unreadable file means no forced start.
+ * `DATA_DIR/JOIN.history`. A forced start keeps the cluster id, so it draws a random force id to tell its cluster from the
+ * original. Members that join later take that id over. A missing or unreadable file means that there was no forced start.
  */
 
+import { assert } from "@etcd-ts/api";
 import type { Disk } from "../env.js";
 import { replaceFile } from "../storage/backend/directory.js";
 import { readOptionalFile } from "../storage/optional-file.js";
@@ -45,13 +46,14 @@ export class ForceHistory {
     };
   }
 
-  /** The member founds, joins or forces a cluster. */
+  /** Records the force id of the cluster that the member founds, joins or forces. */
   async begin(forceId: string): Promise<void> {
     if (forceId === this.#ids.forceId && this.#ids.overruledIds.length === 0) return;
     await this.#write({ forceId, overruledIds: [] });
   }
 
   overrule(forceId: string): Promise<void> {
+    assert(forceId !== this.#ids.forceId, "a member does not overrule its own cluster");
     return this.#write({ ...this.#ids, overruledIds: [...this.#ids.overruledIds, forceId].slice(-overruledIdsMax) });
   }
 

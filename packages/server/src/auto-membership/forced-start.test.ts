@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { objectionToForce } from "./forced-start.js";
+import { gatherForceFacts, objectionToForce } from "./forced-start.js";
 
 const urlOf = (id) => `http://m${id}:1`;
 
@@ -14,7 +14,9 @@ function isForced({ voters, learners = [], running, isLeftOver = false }) {
     if (status?.claim) return { url: urlOf(id), kind: "starting", claim: { ...claim, ...status.claim } };
     return { url: urlOf(id), ...(status ? { kind: "member", ...claim, ...status } : { kind: "silent" }) };
   });
-  return objectionToForce({ instance: "self", ownUrls: [urlOf(1)], isLeftOver, contacts }) === undefined;
+  return (
+    objectionToForce(gatherForceFacts({ instance: "self", ownUrls: [urlOf(1)], isLeftOver }, contacts)) === undefined
+  );
 }
 
 const wiped = { kind: "waiting" };

@@ -1,93 +1,102 @@
 /**
- * `--force-new-cluster` beside `--join`. The members that a forced start removes give up their data and rejoin, so a
- * flag that was left set would discard whatever they have committed without this member.
+ * Decides whether `--force-new-cluster` acts on a member with `--join`. After a forced start, the other members set their
+ * data aside and rejoin. A flag that was left set by mistake would thus discard what they have committed without this member.
  */
 
+import { assert } from "@etcd-ts/api";
 import { shownUrl } from "@etcd-ts/cli/internal";
-import type { Member as ClusterMember } from "@etcd-ts/store";
 import { hexId } from "../peers/identity.js";
 import { replaceFile } from "../storage/backend/directory.js";
 import { founderUrls, higherOrdinalUrls, listsUrl } from "./addresses.js";
 import { isStranger } from "./cluster-name.js";
 import { loggedClusterId } from "./member-files.js";
-import { type Claim, type Contact, claimAt, tableOf } from "./messages.js";
+import { type Claim, type Contact, claimAt, type MemberStatus, tableOf } from "./messages.js";
 import { advertisedUrls, type JoinParts, listenMs } from "./parts.js";
 import { Poll } from "./poll.js";
+import { votersIn } from "./witnesses.js";
 
-/** It exists while the flag has been set at every start since the one at which it acted, or the member got its id. */
+/** This file is written when the flag acts, or is set while the member gets its id. A start without the flag deletes it. */
 const markerName = "JOIN.forced";
 
-export interface ForcedStart {
-  readonly instance: string;
-  readonly ownUrls: readonly string[];
-  /** The flag has been left set since it had its effect. */
+export interface ForceFacts {
+  /** This member and the intact voters that respond are a majority. */
+  readonly hasQuorum: boolean;
+  /** The URL of another member that is starting with the flag. */
+  readonly otherForcingUrl: string | undefined;
+  /** The marker exists. */
   readonly isLeftOver: boolean;
-  readonly contacts: readonly Contact[];
+  /** Most of the others respond, and wait to join a cluster. */
+  readonly areMostWaiting: boolean;
 }
 
-/** Why the flag must not act; undefined when it may. */
-export function objectionToForce({ instance, ownUrls, isLeftOver, contacts }: ForcedStart): string | undefined {
-  const claims = claimsIn(contacts);
-  if (claims.some((witness) => hasQuorum(witness, claims, ownUrls))) {
+/** Returns why the flag is ignored, or undefined if it acts. The cases are the rows of "A forced start" in docs/internals. */
+export function objectionToForce(facts: ForceFacts): string | undefined {
+  if (facts.hasQuorum)
     return "enough members for a quorum are running; remove the flag, or stop them first to discard their data";
-  }
-  const other = contacts.find((each) => each.kind === "starting" && (each.forcing ?? instance) !== instance);
-  if (other !== undefined)
-    return `the member at ${shownUrl(other.url)} is starting with it too; give it to one member only`;
-  const others = contacts.filter(({ url }) => !ownUrls.includes(url));
-  const emptyCount = others.filter(({ kind }) => kind === "waiting").length;
-  if (!isLeftOver || emptyCount > others.length - emptyCount) return undefined;
-  return `it is left over from an earlier start; remove it, or delete ${markerName} in the data directory to force a new cluster again`;
+  if (facts.otherForcingUrl !== undefined)
+    return `the member at ${shownUrl(facts.otherForcingUrl)} is starting with it too; give it to one member only`;
+  if (facts.isLeftOver && !facts.areMostWaiting)
+    return `it is left over from an earlier start; remove it, or delete ${markerName} in the data directory to force a new cluster again`;
+  return undefined;
 }
 
-/** Asks the others whether the flag, which is set, may act. Rejects with `DiskError`. */
-export async function isForceNeeded(parts: JoinParts): Promise<boolean> {
+export function gatherForceFacts(
+  { instance, ownUrls, isLeftOver }: { instance: string; ownUrls: readonly string[]; isLeftOver: boolean },
+  contacts: readonly Contact[],
+): ForceFacts {
+  const others = contacts.filter(({ url }) => !ownUrls.includes(url));
+  return {
+    hasQuorum: hasQuorum(claimsIn(contacts), ownUrls),
+    otherForcingUrl: contacts.find((each) => each.kind === "starting" && (each.forcing ?? instance) !== instance)?.url,
+    isLeftOver,
+    areMostWaiting: 2 * others.filter(({ kind }) => kind === "waiting").length > others.length,
+  };
+}
+
+/** Asks the other members, and logs a warning if the flag is ignored. Resolves with whether it acts. Rejects with `DiskError`. */
+export async function decideOnForce(parts: JoinParts): Promise<boolean> {
   const { env, config, join, size, callers, instance } = parts;
   const isLeftOver = await env.disk.exists(`${config.dataDir}/${markerName}`);
   const ownUrls = advertisedUrls(parts);
   const own = { clusterName: parts.clusterName, clusterId: await loggedClusterId(env, config) };
   const poll = new Poll(parts, () => ({}));
-  // A process that is about to force a cluster does not give its cluster id yet, so it may be no stranger.
+  // Strangers count as silent. A process that is starting with the flag has not told its cluster id, so it may be of this cluster.
   const related = (): readonly Contact[] =>
     poll.contacts.map((each) =>
       isStranger(own, each) && !(each.kind === "starting" && each.forcing !== undefined)
         ? { kind: "silent", url: each.url, error: "it has another cluster name" }
         : each,
     );
+  const running = (): readonly MemberStatus[] => related().filter((each) => each.kind === "member");
   const urls = (): readonly string[] => [
     ...founderUrls(join.target, size.value),
     ...callers.urls,
     ...claimsIn(related()).flatMap((claim) => tableOf(claim).flatMap(({ peerUrls }) => peerUrls)),
   ];
-  const higher = higherOrdinalUrls(join.target, size.value);
-  const objection = (contacts: readonly Contact[], isLeftOver: boolean): string | undefined =>
-    objectionToForce({ instance, ownUrls, isLeftOver, contacts });
-  // Another member that has the flag has to see this one too, so only a quorum ends the listening early.
-  const hasQuorumAlready = (): boolean =>
-    objection(
-      related().filter(({ kind }) => kind === "member"),
-      false,
-    ) !== undefined;
-  await poll.gather(() => [...urls(), ...higher], listenMs(parts), hasQuorumAlready);
-  // Most of the higher ordinals have never existed.
-  const reason = objection(
-    related().filter(({ kind, url }) => kind !== "silent" || urls().includes(url)),
-    isLeftOver,
-  );
+  const allUrls = (): readonly string[] => [...urls(), ...higherOrdinalUrls(join.target, size.value)];
+  // Another member with the flag needs the time to see this one too, so only a running quorum ends the wait early.
+  await poll.gather(allUrls, listenMs(parts), () => hasQuorum(running(), ownUrls));
+  // The silence of a higher ordinal does not count, because most of those have never existed.
+  const contacts = related().filter(({ kind, url }) => kind !== "silent" || urls().includes(url));
+  const reason = objectionToForce(gatherForceFacts({ instance, ownUrls, isLeftOver }, contacts));
   if (reason === undefined) return true;
-  const members = related().flatMap((contact) => (contact.kind === "member" ? contact.name : []));
-  const message = `automatic membership: ignoring --force-new-cluster, because ${reason}`;
-  env.logger.log("warn", message, { members: [...new Set(members)] });
+  const members = [...new Set(running().map(({ name }) => name))];
+  env.logger.log("warn", `automatic membership: ignoring --force-new-cluster, because ${reason}`, { members });
   return false;
 }
 
-/** The flag is set, and has had its effect or is not needed for this id. Rejects with `DiskError`. */
+/** Keeps the flag from acting at the next start. Rejects with `DiskError`. */
 export function markForceSpent({ env, config }: JoinParts): Promise<void> {
+  assert(config.forceNewCluster, "the marker is written only at a start with the flag");
   return replaceFile(env.disk, config.dataDir, markerName, "--force-new-cluster is ignored while this file exists\n");
 }
 
-/** Is called at a start without the flag. Rejects with `DiskError`. */
-export async function clearForceSpent({ env: { disk }, config: { dataDir } }: JoinParts): Promise<void> {
+/** Lets the flag act again. Rejects with `DiskError`. */
+export async function clearForceSpent({
+  env: { disk },
+  config: { dataDir, forceNewCluster },
+}: JoinParts): Promise<void> {
+  assert(!forceNewCluster, "the marker is deleted only at a start without the flag");
   if (!(await disk.exists(`${dataDir}/${markerName}`))) return;
   await disk.remove(`${dataDir}/${markerName}`);
   await disk.syncDirectory(dataDir);
@@ -98,15 +107,13 @@ function claimsIn(contacts: readonly Contact[]): readonly Claim[] {
   return contacts.flatMap((contact) => claimAt(contact) ?? []).filter(({ isHeld }) => isHeld !== true);
 }
 
-/** Whether this process and the intact members that respond are a majority of the voters that `witness` knows. */
-function hasQuorum(witness: Claim, claims: readonly Claim[], ownUrls: readonly string[]): boolean {
-  const intact = claims.filter(({ clusterId, isQuarantined }) => clusterId === witness.clusterId && !isQuarantined);
-  const voters = tableOf(witness).filter(({ isLearner }) => !isLearner);
-  const responds = (voter: ClusterMember): boolean => intact.some(({ id }) => id === hexId(voter.id));
-  const count = voters.filter(responds).length;
-  const isVoter = listsUrl(
-    voters.filter((voter) => !responds(voter)),
-    ownUrls,
-  );
-  return count > 0 && count + Number(isVoter) > voters.length / 2;
+/** Whether this member and the intact members that respond are a majority of the voters in any of their tables. */
+function hasQuorum(claims: readonly Claim[], ownUrls: readonly string[]): boolean {
+  return claims.some((claim) => {
+    const intact = claims.filter(({ clusterId, isQuarantined }) => clusterId === claim.clusterId && !isQuarantined);
+    const voters = votersIn(tableOf(claim));
+    const missing = voters.filter((voter) => !intact.some(({ id }) => id === hexId(voter.id)));
+    const count = voters.length - missing.length;
+    return count > 0 && count + Number(listsUrl(missing, ownUrls)) > voters.length / 2;
+  });
 }

@@ -1,125 +1,68 @@
 /**
- * A running member announces itself to the founders, and stops when a response shows that its identity is not current.
- * In a working quorum it only reports that.
+ * Checks the identity of a running member. In every round it sends requests to the founders and to its callers, which
+ * also tells them that this member exists. It judges the member after each response, and after an unsigned report from Raft.
  */
 
 import type { JoinMismatch, Rival } from "@etcd-ts/api/internal";
-import { shownUrl } from "@etcd-ts/cli/internal";
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { Timer } from "../env.js";
-import type { Member } from "../member/member.js";
-import { hexId } from "../peers/identity.js";
-import { founderUrls, listsAt } from "./addresses.js";
-import { judgeIdentity, type Verdict } from "./identity.js";
+import { founderUrls } from "./addresses.js";
+import { judgeIdentity, removedReason, type Verdict } from "./identity.js";
+import { gatherFacts, type Situation } from "./identity-facts.js";
+import { recordOf, writeRecord } from "./join-record.js";
 import type { MemberMove } from "./member-move.js";
-import { type Contact, idOf } from "./messages.js";
-import { mismatchesOf } from "./mismatches.js";
-import { type OwnIdentity, requestOf } from "./own-identity.js";
+import { isSoleVoter, type OwnIdentity, requestOf } from "./own-identity.js";
 import { type JoinParts, longListenMs, type RunningMember } from "./parts.js";
 import { Poll } from "./poll.js";
-import { disputesRemoval, rivalsOf } from "./rivals.js";
-import {
-  isBelieved,
-  isForcedApart,
-  isSameCluster,
-  isSoleVoter,
-  isVouchedFor,
-  votersIn,
-  witnessesIn,
-} from "./witnesses.js";
-
-/** A leader without a quorum steps down within two election timeouts, and its followers notice within two more. */
-const leaderLossTimeouts = 4;
-
-export type StoppingVerdict = Exclude<Verdict, { readonly kind: "current" | "elsewhere" }>;
+import { mismatchesOf, Rivals } from "./rivals.js";
+import { votersIn } from "./witnesses.js";
 
 export interface WatchPorts {
   own(): OwnIdentity;
   readonly move: MemberMove;
-  /** Called once: the member must stop. */
-  refuted(verdict: StoppingVerdict): void;
-  /** The member must stop, on a word that is not signed. Its next start looks for evidence. */
-  contradicted(reason: string): void;
+  stopMember(reason: string): void;
 }
 
 export class IdentityWatch {
   readonly #parts: JoinParts;
-  readonly #member: Member;
+  readonly #running: RunningMember;
   readonly #ports: WatchPorts;
-  readonly #peers: RunningMember["peers"];
   readonly #poll: Poll;
+  readonly #rivals: Rivals;
   /** The member's identity at the beginning of the round. */
   #own: OwnIdentity;
-  #rivals: readonly Rival[] = [];
-  /** The last leader with which it was in a quorum of two or more voters. */
-  #lastLeader: { readonly id: bigint; readonly seenAt: number } | undefined;
-  /** The times of the first and the latest response that disagreed with it about a removal. */
-  #dispute: { readonly since: number; readonly until: number } | undefined;
+  /** The last leader that it had as one of two or more voters. */
+  #leader = { id: 0n, seenAt: Number.NEGATIVE_INFINITY, isConnected: false };
   #loggedKind: Verdict["kind"] = "current";
+  #isCheckingRemoval = false;
   #timer: Timer | undefined;
   #isStopped = false;
+  #isEnding = false;
 
-  constructor(parts: JoinParts, { member, peers }: RunningMember, ports: WatchPorts) {
+  constructor(parts: JoinParts, running: RunningMember, ports: WatchPorts) {
     this.#parts = parts;
-    this.#member = member;
-    this.#peers = peers;
+    this.#running = running;
     this.#ports = ports;
     this.#own = ports.own();
+    this.#rivals = new Rivals(parts, running.member);
     this.#poll = new Poll(
       parts,
       (url) => requestOf(this.#own, url),
-      (url) => this.#judge(url),
+      (url) => this.#handleResponse(url),
     );
   }
 
-  get rivals(): readonly Rival[] {
-    return this.#rivals;
-  }
-
-  get mismatches(): readonly JoinMismatch[] {
-    return mismatchesOf(this.#own, this.#poll.contacts);
-  }
-
-  /**
-   * Whether the member goes on although Raft's transport reports its removal: it is in a working quorum, the report
-   * comes from a process that it does not believe, or a peer with a leader still lists it.
-   */
-  async isRemovalDisputed(): Promise<boolean> {
-    const own = this.#ports.own();
-    const poll = new Poll(this.#parts, (url) => requestOf(own, url));
-    const isDismissed = (): boolean => this.#isRemovedByLeader(own, poll.contacts);
-    await poll.gather(() => own.members.flatMap(({ peerUrls }) => peerUrls), 0, isDismissed);
-    if (this.#isInWorkingQuorum(own)) return !isDismissed();
-    if (judgeIdentity(own, poll.contacts).kind === "obsolete") return false;
-    return poll.contacts.some(reportsRemoval) || isVouchedFor(own, poll.contacts);
-  }
-
-  /**
-   * Whether Raft must not get this message. Without the only voter no term begins and nobody leads, so such a message shows
-   * its files to be an old copy, to which it has added entries of its own. As a follower it would acknowledge those as the
-   * leader's. Another leader also stops it, because what it acknowledges to clients from then on will be lost. An unrelated
-   * member with the same ids stops too, because its files are those that a copy from before the first entry would have.
-   */
-  rejects({ type, from, term }: Message): boolean {
-    const member = this.#member;
-    if (from === member.leader) return false;
-    const isFromLeader = type === MessageType.app || type === MessageType.heartbeat;
-    if (!isFromLeader && (term <= member.appliedTerm || term <= member.raftStatus().hardState.term)) return false;
-    const own = this.#ports.own();
-    if (!isSoleVoter(own)) return false;
-    if (isFromLeader && !own.removedIds.includes(from)) {
-      this.#ports.contradicted(describeOtherLeader(own.id, from, this.#parts.callers.urlOf(from)));
-    }
-    return true;
+  get reports(): { readonly rivals: readonly Rival[]; readonly mismatches: readonly JoinMismatch[] } {
+    return { rivals: this.#rivals.current, mismatches: mismatchesOf(this.#own, this.#poll.contacts) };
   }
 
   start(): void {
     if (this.#isStopped) return;
     this.#own = this.#ports.own();
-    this.#noteLeader(this.#own);
+    this.#observe(this.#own);
     this.#poll.ask(this.#urls(this.#own));
     this.#ports.move.advance(this.#own, this.#poll.contacts);
-    this.#timer = this.#member.clock.setTimer(this.#parts.intervalMs, () => this.start());
+    this.#timer = this.#running.member.clock.setTimer(this.#parts.intervalMs, () => this.start());
   }
 
   stop(): void {
@@ -128,12 +71,95 @@ export class IdentityWatch {
     this.#ports.move.stop();
   }
 
-  /** Every member that leads or has no leader contacts all members, so a follower finds those among its callers. */
+  /**
+   * Whether Raft must not get this message, because it would make a sole voter follow. Nobody else can lead or begin a term
+   * in a sole voter's cluster, so its files may be an old copy. It would then acknowledge its own entries as the leader's.
+   */
+  mustIgnore(message: Message): boolean {
+    const { member } = this.#running;
+    if (message.from === member.leader) return false;
+    const isNewTerm = message.term > member.appliedTerm && message.term > member.raftStatus().hardState.term;
+    return (isFromLeader(message) || isNewTerm) && isSoleVoter(this.#ports.own());
+  }
+
+  /** Stops the member if the verdict on an ignored message says so. */
+  handleIgnored(message: Message): void {
+    if (!isFromLeader(message)) return;
+    const callingLeader = { id: message.from, url: this.#parts.callers.urlOf(message.from) };
+    const verdict = judgeIdentity(gatherFacts(this.#ports.own(), [], { callingLeader }));
+    if (!verdict.mayRun) this.#yield(verdict);
+  }
+
+  /** Stops a member that has applied its own removal. If only Raft's transport reports one, it asks the others first. */
+  async handleRemovalReport(): Promise<void> {
+    const { member } = this.#running;
+    if (member.membership.isRemoved(member.memberId))
+      return this.#yield({ kind: "reported", mayRun: false, reason: removedReason });
+    if (this.#isCheckingRemoval) return;
+    this.#isCheckingRemoval = true;
+    const own = this.#ports.own();
+    const poll = new Poll(this.#parts, (url) => requestOf(own, url));
+    const isConfirmed = (): boolean => gatherFacts(own, poll.contacts, this.#observe(own)).isRemovedByLeader;
+    await poll.gather(() => own.members.flatMap(({ peerUrls }) => peerUrls), 0, isConfirmed);
+    const verdict = judgeIdentity(gatherFacts(own, poll.contacts, { ...this.#observe(own), isRemovalReported: true }));
+    if (!verdict.mayRun) return this.#yield(verdict);
+    member.clock.setTimer(this.#parts.intervalMs, () => {
+      this.#isCheckingRemoval = false;
+    });
+  }
+
+  #handleResponse(url: string): void {
+    if (this.#isStopped) return;
+    const [own, contacts] = [this.#ports.own(), this.#poll.contacts];
+    const verdict = judgeIdentity(gatherFacts(own, contacts, this.#observe(own)));
+    if (!verdict.mayRun) {
+      this.stop();
+      return this.#yield(verdict);
+    }
+    if (verdict.kind !== "current" && verdict.kind !== "elsewhere" && verdict.kind !== this.#loggedKind) {
+      const message = "automatic membership: this member goes on in spite of a finding, because its quorum works";
+      this.#running.member.logger.log("warn", message, { finding: verdict.reason });
+    }
+    this.#loggedKind = verdict.kind;
+    this.#rivals.update(own, contacts, { respondedUrl: url, hasLeader: this.#leader.isConnected });
+  }
+
+  /** Records the verdict for the next start, and then stops the member, even if the write has failed. */
+  #yield(verdict: Verdict): void {
+    if (this.#isEnding) return;
+    this.#isEnding = true;
+    if (verdict.kind === "doubtful") return this.#ports.stopMember(verdict.reason);
+    const { env, config, callers } = this.#parts;
+    const record = recordOf(verdict, this.#running.member, verdict.kind === "reported" ? [] : callers.urls);
+    void writeRecord(env.disk, config.dataDir, record)
+      .catch((error: unknown) =>
+        env.logger.log("warn", "automatic membership: failed to record the removal", { error: String(error) }),
+      )
+      .then(() => this.#ports.stopMember(verdict.reason));
+  }
+
+  /** Brings the last leader up to date, and returns the member's situation. */
+  #observe(own: OwnIdentity): Situation {
+    const { leader, isLeader, connections, clock } = this.#running.member;
+    const voters = votersIn(own.members);
+    const isConnected =
+      (isLeader || connections.isActive(leader) || this.#running.peers.connectedSince(leader) !== undefined) &&
+      voters.length >= 2 &&
+      voters.some(({ id }) => id === own.id);
+    this.#leader = isConnected ? { id: leader, seenAt: clock.now(), isConnected } : { ...this.#leader, isConnected };
+    return {
+      isInWorkingQuorum: clock.now() - this.#leader.seenAt <= longListenMs(this.#parts),
+      lostLeaderId: isConnected ? undefined : this.#leader.id,
+      recentUrls: this.#parts.callers.recentlyReachedUrls,
+    };
+  }
+
+  /** A follower need not ask the other members, because its leader and every member without a leader call it. */
   #urls(own: OwnIdentity): readonly string[] {
     const { join, size, callers } = this.#parts;
-    const member = this.#member;
+    const { member } = this.#running;
     const follows = member.leader !== 0n && !member.isLeader && !member.quarantine.isActive;
-    // A copy that was forced on another machine thus never calls the cluster from which it was taken.
+    // Removed members are left out, so that a copy that was forced on another machine never calls its original.
     const members = own.members.filter(({ id }) =>
       id === own.id ? !this.#ports.move.isPending : !follows && !own.removedIds.includes(id),
     );
@@ -143,104 +169,8 @@ export class IdentityWatch {
       ...callers.announcedUrls,
     ];
   }
-
-  #judge(respondedUrl: string): void {
-    if (this.#isStopped) return;
-    const [own, contacts] = [this.#ports.own(), this.#poll.contacts];
-    const verdict = judgeIdentity(own, contacts);
-    // "member update" comes before the restart at the new URL, so a running member goes on until another takes its place.
-    if (verdict.kind !== "current" && verdict.kind !== "elsewhere") {
-      if (this.#yieldsTo(verdict, own, contacts)) {
-        this.stop();
-        return this.#ports.refuted(verdict);
-      }
-      const message = "automatic membership: this member goes on in spite of a finding, because its quorum works";
-      if (verdict.kind !== this.#loggedKind) this.#member.logger.log("warn", message, { finding: verdict.reason });
-    }
-    this.#loggedKind = verdict.kind;
-    this.#noteRivals(rivalsOf(own, contacts, { isDisputeLasting: this.#noteDispute(own, contacts, respondedUrl) }));
-  }
-
-  #yieldsTo(verdict: StoppingVerdict, own: OwnIdentity, contacts: readonly Contact[]): boolean {
-    if (!this.#isInWorkingQuorum(own)) return true;
-    if (verdict.kind === "obsolete") return this.#isRemovedByLeader(own, contacts);
-    // Of two processes with one id, the leader counts the one that the members reach at the id's URL.
-    return verdict.kind === "duplicate" && !verdict.urls.some((url) => this.#parts.callers.wasRecentlyReachedAt(url));
-  }
-
-  /** A quorum still counts as working during an election. */
-  #isInWorkingQuorum(own: OwnIdentity): boolean {
-    this.#noteLeader(own);
-    const seenAt = this.#lastLeader?.seenAt ?? Number.NEGATIVE_INFINITY;
-    return this.#member.clock.now() - seenAt <= longListenMs(this.#parts);
-  }
-
-  /** Returns whether it is one of two or more voters, and leads or is connected to its leader now. */
-  #noteLeader(own: OwnIdentity): boolean {
-    const { leader, isLeader, connections, clock } = this.#member;
-    const voters = votersIn(own.members);
-    const isConnected = isLeader || connections.isActive(leader) || this.#peers.connectedSince(leader) !== undefined;
-    if (!isConnected || voters.length < 2 || !voters.some(({ id }) => id === own.id)) return false;
-    this.#lastLeader = { id: leader, seenAt: clock.now() };
-    return true;
-  }
-
-  /** A leader disconnects the member that it removes. Until then, the response may be that of a copy of the leader. */
-  #isRemovedByLeader(own: OwnIdentity, contacts: readonly Contact[]): boolean {
-    if (this.#noteLeader(own)) return false;
-    return witnessesIn(own, contacts)
-      .filter((peer) => peer.isSubjectRemoved && isSameCluster(own, peer) && !isForcedApart(own, peer))
-      .some(({ id, url }) => idOf(id) === this.#lastLeader?.id && listsAt(own.members, idOf(id), url));
-  }
-
-  /**
-   * Returns whether a dispute about a removal lasts. A quorum that works beside a forced cluster acknowledges writes
-   * which that lacks, so a later restart must not decide for the forced one.
-   */
-  #noteDispute(own: OwnIdentity, contacts: readonly Contact[], respondedUrl: string): boolean {
-    const { clock, logger } = this.#member;
-    const { config, history } = this.#parts;
-    const opponents = witnessesIn(own, contacts).filter((witness) => disputesRemoval(own, witness));
-    if (opponents.length === 0) this.#dispute = undefined;
-    // The last response of a machine that has died stays among the contacts until the next request times out.
-    if (opponents.some(({ url }) => url === respondedUrl))
-      this.#dispute = { since: this.#dispute?.since ?? clock.now(), until: clock.now() };
-    const { since = 0, until = 0 } = this.#dispute ?? {};
-    if (until - since <= leaderLossTimeouts * config.electionMs) return false;
-    const forced = opponents.find((peer) => peer.isSubjectRemoved && isForcedApart(own, peer) && isBelieved(own, peer));
-    if (forced?.forceId !== undefined && !this.#member.quarantine.isActive && this.#noteLeader(own)) {
-      history
-        .overrule(forced.forceId)
-        .catch((error: unknown) =>
-          logger.log("warn", "automatic membership: failed to record a forced cluster", { error: String(error) }),
-        );
-    }
-    return true;
-  }
-
-  #noteRivals(rivals: readonly Rival[]): void {
-    for (const { kind, memberId, clusterId } of rivals) {
-      if (kind === "held" || this.#rivals.some((known) => known.kind === kind && known.memberId === memberId)) continue;
-      const ids = { "remote-member-id": hexId(BigInt(memberId)), "remote-cluster-id": hexId(BigInt(clusterId)) };
-      this.#member.logger.log("error", "automatic membership: there are signs of two clusters", { sign: kind, ...ids });
-    }
-    this.#rivals = rivals;
-  }
 }
 
-function describeOtherLeader(ownId: bigint, leaderId: bigint, leaderUrl: string | undefined): string {
-  const leader = `member ${hexId(leaderId)}${leaderUrl === undefined ? "" : ` at ${shownUrl(leaderUrl)}`}`;
-  return (
-    `its files make it the only voter, but ${leader} leads a cluster that has the same id and counts this member in. ` +
-    "No data was deleted. There are two possible causes. " +
-    "(1) That cluster is unrelated, began with the same flags, such as the defaults, and lists a dead member at this address: " +
-    `run "etcdctl member remove ${hexId(ownId)}" in that cluster, or give this member another peer URL, and start it again. ` +
-    "(2) These files are an old copy from that cluster: start this member again. If it stops again, move its data directory " +
-    `and the files in any --wal-dir elsewhere, run "etcdctl member replace ${hexId(ownId)}" in that cluster, and start it with the settings ` +
-    "that this prints in place of the --join flags"
-  );
-}
-
-function reportsRemoval(contact: Contact): boolean {
-  return contact.kind === "member" && contact.isSubjectRemoved;
+function isFromLeader({ type }: Message): boolean {
+  return type === MessageType.app || type === MessageType.heartbeat;
 }

@@ -1,10 +1,14 @@
 import { expect, test } from "vitest";
 import { otherJoinToken } from "./exchange.js";
-import { judgeIdentity, judgeLeaderlessCallers, latestCommitted } from "./identity.js";
-import { hasLeftLocalUrl } from "./member-move.js";
-import { mismatchesOf } from "./mismatches.js";
-import { rivalsOf } from "./rivals.js";
+import { judgeIdentity } from "./identity.js";
+import { gatherFacts } from "./identity-facts.js";
+import { hasMoved } from "./member-move.js";
+import { mismatchesOf, rivalsOf } from "./rivals.js";
+import { latestCommitted } from "./start-check.js";
+import { witnessesIn } from "./witnesses.js";
 
+const judge = (own, contacts, earlier, situation) =>
+  judgeIdentity(gatherFacts(own, contacts, { earlier, ...situation }));
 const urlOf = (id) => `http://m${id}:1`;
 const tableOf = ({ voters, learners = [], urls = {} }) =>
   [...voters, ...learners].map((id) => ({ id, peerUrls: [urls[id] ?? urlOf(id)], isLearner: learners.includes(id) }));
@@ -86,7 +90,7 @@ test.each([
     { kind: "unmanaged", url: urlOf(4) },
     ...(other ? [peer(other)] : []),
   ];
-  expect(judgeIdentity(self(own), contacts).kind).toBe(kind);
+  expect(judge(self(own), contacts).kind).toBe(kind);
 });
 
 test.each([
@@ -103,16 +107,16 @@ test.each([
 });
 
 test("a known copy needs a URL that leads to it", () => {
-  const found = judgeIdentity(self(), [peer({ id: 1 })]);
-  const judge = (own) => judgeIdentity(self(own), [], found).kind;
-  expect([judge({}), judge({ reachedUrls: [urlOf(1)] })]).toEqual(["elsewhere", "current"]);
+  const found = judge(self(), [peer({ id: 1 })]);
+  const kindOf = (own) => judge(self(own), [], found).kind;
+  expect([kindOf({}), kindOf({ reachedUrls: [urlOf(1)] })]).toEqual(["elsewhere", "current"]);
 });
 
 test("a volume whose member has moved away needs a newer table to get its URL back", () => {
   const own = self({ reachedUrls: [urlOf(1)] });
-  const found = judgeIdentity(own, [peer({ id: 1, url: "http://new:1", ...atNewUrl, appliedIndex: 20 })]);
-  const judge = (...contacts) => judgeIdentity(own, contacts, found).kind;
-  expect([judge(), judge(peer({ appliedIndex: 15 })), judge(peer({ appliedIndex: 21 }))]).toEqual([
+  const found = judge(own, [peer({ id: 1, url: "http://new:1", ...atNewUrl, appliedIndex: 20 })]);
+  const kindOf = (...contacts) => judge(own, contacts, found).kind;
+  expect([kindOf(), kindOf(peer({ appliedIndex: 15 })), kindOf(peer({ appliedIndex: 21 }))]).toEqual([
     "elsewhere",
     "elsewhere",
     "current",
@@ -120,7 +124,7 @@ test("a volume whose member has moved away needs a newer table to get its URL ba
 });
 
 test("only a copy of the only voter is told that it may hold writes of its own", () => {
-  const reason = (voters) => judgeIdentity(self({ voters }), [peer({ id: 1, voters })]).reason;
+  const reason = (voters) => judge(self({ voters }), [peer({ id: 1, voters })]).reason;
   expect(reason([1])).toContain("may hold writes that it lacks");
   expect(reason([1, 2, 3])).not.toContain("--unsafe-rejoin");
 });
@@ -136,7 +140,8 @@ test.each([
   [peer({ voters: [2], ...earlier }), ["split"]],
   [peer({ id: 9, voters: [9], isSubjectRemoved: true }), ["split"]],
 ])("the signs of two clusters in %j are %j", (contact, kinds) => {
-  expect(rivalsOf(self({ removed: [9] }), [contact]).map(({ kind }) => kind)).toEqual(kinds);
+  const own = self({ removed: [9] });
+  expect(rivalsOf(own, witnessesIn(own, [contact]), []).map(({ kind }) => kind)).toEqual(kinds);
 });
 
 const caller = { url: "http://caller:1" };
@@ -182,7 +187,7 @@ test.each([
   ["a stranger has it after its removal", { voters: [2], removed: [1] }, [{ ...heir, clusterName: "x" }], "doubtful"],
   ["a new cluster has one of three machines", {}, [heir], "current"],
 ])("beside a neighbour, when %s", (_, own, others, kind) => {
-  expect(judgeIdentity(self(own), others.map(peer)).kind).toBe(kind);
+  expect(judge(self(own), others.map(peer)).kind).toBe(kind);
 });
 
 test.each([
@@ -197,14 +202,19 @@ test.each([
   [{ clusterId: "a", instance: "self" }, "current"],
 ])("after the response %j, a member that was superseded is %s", (change, kind) => {
   const own = self({ voters: [1] });
-  const found = judgeIdentity(own, [peer({ clusterId: "b" })]);
-  expect(judgeIdentity(own, [peer({ clusterId: "b", ...change })], found).kind).toBe(kind);
+  const found = judge(own, [peer({ clusterId: "b" })]);
+  expect(judge(own, [peer({ clusterId: "b", ...change })], found).kind).toBe(kind);
 });
 
 test("a caller without a leader delays the start of an old copy, unless it has been forced since", () => {
-  const judge = (more) =>
-    judgeLeaderlessCallers(self({ voters: [1] }), [peer({ ...caller, hasLeader: false, ...more })])?.kind;
-  expect([judge({}), judge({ forceId: "f" }), judge({ clusterId: "b" })]).toEqual(["doubtful", undefined, undefined]);
+  const kindOf = (more) =>
+    judge(self({ voters: [1] }), [peer({ ...caller, hasLeader: false, ...more })], undefined, { isStarting: true })
+      .kind;
+  expect([kindOf({}), kindOf({ forceId: "f" }), kindOf({ clusterId: "b" })]).toEqual([
+    "doubtful",
+    "current",
+    "current",
+  ]);
 });
 
 test.each([
@@ -215,14 +225,14 @@ test.each([
   ["http://proxy:2380", [1], false],
   ["http://localhost:2380", [1, 2], false],
 ])("the stored URL %s among the voters %j is replaced: %s", (url, voters, isReplaced) => {
-  expect(hasLeftLocalUrl(self({ voters, urls: { 1: url } }))).toBe(isReplaced);
+  expect(hasMoved(self({ voters, urls: { 1: url } }), { kind: "current" })).toBe(isReplaced);
 });
 
 test("a reason shows no password of a peer URL", () => {
   const url = "http://u:secret@m1:1";
   const own = self({ urls: { 1: url }, advertisedUrls: ["http://u:secret@new:1"] });
   for (const contacts of [[], [peer({ id: 1, url, urls: { 1: url } })]]) {
-    const { reason } = judgeIdentity(own, contacts);
+    const { reason } = judge(own, contacts);
     expect(reason).toContain("@m1:1");
     expect(reason).not.toContain("secret");
   }

@@ -3,13 +3,14 @@
  * the process then draws a new id, as if its disk had been wiped.
  */
 
+import { assert } from "@etcd-ts/api";
 import type { Disk } from "../env.js";
 import type { Member } from "../member/member.js";
 import { hexId } from "../peers/identity.js";
 import { replaceFile } from "../storage/backend/directory.js";
 import { readOptionalFile } from "../storage/optional-file.js";
 import { textOf } from "./exchange.js";
-import type { Displacement } from "./identity.js";
+import type { Displacement, Verdict } from "./identity.js";
 import { type Founding, forceIdOf, foundingOf, isId, parseFields } from "./messages.js";
 
 const fileName = "JOIN";
@@ -54,16 +55,19 @@ export interface RemovedRecord {
   readonly forceId?: string | undefined;
 }
 
-export type JoinRecord = AgreedRecord | FoundedRecord | AdmittedRecord | RemovedRecord | Displacement;
+export type Decision = FoundedRecord | AdmittedRecord;
+export type JoinRecord = AgreedRecord | Decision | RemovedRecord | Displacement;
 
-/** `urls` says where members may be, besides those of its table. */
-export function removedRecord(
-  member: Member,
-  urls: readonly string[],
-  verdict?: { readonly reason: string; readonly forceId?: string | undefined },
-): RemovedRecord {
+/** What the next start has to know of a verdict. `urls` says where members may be, besides those of the member's table. */
+export function recordOf(verdict: Verdict, member: Member, urls: readonly string[]): JoinRecord {
+  const { kind, reason } = verdict;
+  assert(!verdict.mayRun, "no verdict is recorded against a member that may run");
+  if (kind === "duplicate") return { kind, reason, urls: verdict.urls, index: verdict.index };
+  if (kind === "superseded") return { kind, reason, url: verdict.url, clusterId: verdict.clusterId };
+  assert(["obsolete", "contradicted", "reported"].includes(kind), "a doubt is never recorded as a removal");
   const contacts = [...new Set([...urls, ...member.membership.members().flatMap(({ peerUrls }) => peerUrls)])];
-  return { kind: "removed", id: hexId(member.memberId), contacts, finding: verdict?.reason, forceId: verdict?.forceId };
+  const evidence = kind === "obsolete" ? { finding: reason, forceId: verdict.forceId } : {};
+  return { kind: "removed", id: hexId(member.memberId), contacts, ...evidence };
 }
 
 export async function readRecord(disk: Disk, dataDir: string): Promise<JoinRecord | undefined> {

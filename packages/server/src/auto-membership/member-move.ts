@@ -4,14 +4,18 @@ import { parseUrl, updateMemberChange } from "@etcd-ts/store";
 import { isLocalUrl } from "../config/peer-urls.js";
 import { hexId } from "../peers/identity.js";
 import { listsAt, sharesUrl } from "./addresses.js";
-import { storedUrlsOf } from "./identity.js";
+import type { Verdict } from "./identity.js";
 import { type Contact, idOf } from "./messages.js";
-import type { OwnIdentity } from "./own-identity.js";
+import { isSoleVoter, type OwnIdentity, storedUrlsOf } from "./own-identity.js";
 import { advertisedUrls, type JoinParts, type RunningMember } from "./parts.js";
-import { isBelieved, isSameCluster, isSoleVoter, witnessesIn } from "./witnesses.js";
+import { witnessesIn } from "./witnesses.js";
 
-/** Whether the only voter is still listed under a URL such as the default one, which leads to it from its own host only. */
-export function hasLeftLocalUrl(own: OwnIdentity): boolean {
+/**
+ * Whether a member that may start has to put its advertised URLs into the member table. A sole voter also does so if the
+ * table has a URL such as the default one, which leads to it from its own host only.
+ */
+export function hasMoved(own: OwnIdentity, { kind }: Verdict): boolean {
+  if (kind === "elsewhere") return true;
   const isLocal = (text: string): boolean => {
     const parsed = parseUrl(text);
     return parsed.kind === "valid" && (isLocalUrl(parsed.url) || ["0.0.0.0", "::"].includes(parsed.url.host));
@@ -37,7 +41,7 @@ export class MemberMove {
     return this.#isPending;
   }
 
-  /** Is called once in each round. */
+  /** Proposes the new URLs until the table has them. Call it once in each round. */
   advance(own: OwnIdentity, contacts: readonly Contact[]): void {
     const { member } = this.#running;
     if (member.leader === 0n && this.#parts.config.unsafeRejoin) this.#dialMovedPeers(own, contacts);
@@ -57,7 +61,7 @@ export class MemberMove {
     this.#withdraw = undefined;
   }
 
-  /** The table takes a URL only once, so members that have swapped addresses wait for each other. */
+  /** No two members may have the same URL, so members that have swapped addresses wait for each other for ever. */
   #logHolder(id: bigint): void {
     if (id === this.#loggedHolderId) return;
     this.#loggedHolderId = id;
@@ -70,13 +74,11 @@ export class MemberMove {
 
   /** When most members have moved at once, no leader can update the table until they dial each other's new URLs. */
   #dialMovedPeers(own: OwnIdentity, contacts: readonly Contact[]): void {
-    const peers = witnessesIn(own, contacts).filter(
-      (peer) => peer.isRunning && isSameCluster(own, peer) && isBelieved(own, peer),
-    );
+    const peers = witnessesIn(own, contacts).filter(({ role, isRunning }) => role === "peer" && isRunning);
     for (const { id, peerUrls } of own.members) {
       const urls = peers.filter((peer) => idOf(peer.id) === id).map(({ url }) => url);
-      const hasMoved = urls.length > 0 && !urls.some((url) => listsAt(own.members, id, url));
-      if (urls.length > 0) this.#running.peers.updatePeer(id, hasMoved ? urls : peerUrls);
+      const isAsListed = urls.some((url) => listsAt(own.members, id, url));
+      if (urls.length > 0) this.#running.peers.updatePeer(id, isAsListed ? peerUrls : urls);
     }
   }
 }

@@ -10,7 +10,7 @@ import { chooseCluster, isUnrelated, type MemberContact, type Seeker } from "./c
 import { isStranger } from "./cluster-name.js";
 import { hex } from "./exchange.js";
 import { completedFounding, nextFoundingStep, survivorUrls } from "./founding.js";
-import { type AdmittedRecord, type AgreedRecord, type FoundedRecord, writeRecord } from "./join-record.js";
+import { type AgreedRecord, type Decision, writeRecord } from "./join-record.js";
 import { type Contact, type Founding, idOf, type MemberStatus, tableOf, type WaitingStatus } from "./messages.js";
 import { advertisedUrls, hasFewFounders, type JoinParts, longListenMs, sleep } from "./parts.js";
 
@@ -29,8 +29,6 @@ export interface NewcomerOptions {
   /** Peer URLs to try besides the founders'. */
   readonly contacts?: readonly string[];
 }
-
-type Decision = FoundedRecord | AdmittedRecord;
 
 export class Newcomer {
   readonly #parts: JoinParts;

@@ -1,4 +1,4 @@
-/** Reads what `identity.ts` needs to know of a member that has been opened, and what it tells others. */
+/** Reads a member's identity from its flags, database and log, and builds what the member tells others about it. */
 
 import { emptyBytes } from "@etcd-ts/api";
 import { decodeConfChange } from "@etcd-ts/api/raftpb";
@@ -11,29 +11,28 @@ import type { ForceIds } from "./force-history.js";
 import { type Claim, idOf, type StatusRequest } from "./messages.js";
 import { advertisedUrls, type JoinParts, type RunningMember } from "./parts.js";
 
-/** What a member's flags, database and log say. */
 export interface OwnIdentity extends ForceIds {
   readonly id: bigint;
   readonly clusterId: bigint;
   readonly clusterName: string;
   /** The URLs that its `--join`, its member table and its log name. */
   readonly knownUrls: readonly string[];
-  /** It is random for each process. */
+  /** A random value by which this process recognises its own responses. */
   readonly instance: string;
   readonly advertisedUrls: readonly string[];
-  /** URLs to which a signed request was sent that arrived at this process. */
+  /** The URLs at which signed requests have reached this process. */
   readonly reachedUrls: readonly string[];
   readonly members: readonly ClusterMember[];
   /** The URLs with which the log adds this member, while the database has not applied that entry. */
   readonly loggedUrls?: readonly string[] | undefined;
   readonly appliedIndex: number;
-  /** Removals that it knows to be committed. */
+  /** The members whose removal it knows to be committed. */
   readonly removedIds: readonly bigint[];
-  /** The member table with the log's changes; undefined when the table is lost, or the log does not follow it. */
+  /** The members according to the table and the log together. It is undefined if either of the two is incomplete. */
   readonly log: LoggedMembers | undefined;
 }
 
-/** Every addition counts, but only a committed removal. A learner whose promotion is not committed is in both lists. */
+/** An addition counts as soon as it is logged, and a removal once it is committed. A learner that is being promoted is in both lists. */
 export interface LoggedMembers {
   readonly lastIndex: number;
   readonly voterIds: readonly bigint[];
@@ -98,7 +97,16 @@ export function ownIdentity(
   };
 }
 
-/** A member announces itself only to known peers. Two clusters that have met would otherwise call each other for ever. */
+export function isSoleVoter({ id, log }: OwnIdentity): boolean {
+  return log?.voterIds.length === 1 && log.voterIds[0] === id;
+}
+
+/** The peer URLs that the member's own files give its id. */
+export function storedUrlsOf({ id, members, loggedUrls }: OwnIdentity): readonly string[] {
+  return members.find((member) => member.id === id)?.peerUrls ?? loggedUrls ?? [];
+}
+
+/** A member gives its URL only to known peers. Two clusters that have met would otherwise call each other for ever. */
 export function requestOf(own: OwnIdentity, url: string): StatusRequest {
   return { subjectId: hexId(own.id), senderUrl: sharesUrl(own.knownUrls, [url]) ? own.advertisedUrls[0] : undefined };
 }

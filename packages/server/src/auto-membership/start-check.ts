@@ -1,105 +1,96 @@
-/** Keeps a member that has been opened from sending any Raft message until nothing speaks against its identity. */
+/** Checks the identity of a member that has been opened. The member sends no Raft message until the verdict lets it run. */
 
 import type { EntryId } from "../peers/message-gate.js";
 import { founderUrls } from "./addresses.js";
-import {
-  type Displacement,
-  judgeIdentity,
-  judgeLeaderlessCallers,
-  latestCommitted,
-  storedUrlsOf,
-  type Verdict,
-} from "./identity.js";
-import { hasLeftLocalUrl } from "./member-move.js";
-import { type OwnIdentity, requestOf } from "./own-identity.js";
-import { type JoinParts, listenMs, sleep } from "./parts.js";
+import { judgeIdentity, type Verdict } from "./identity.js";
+import { gatherFacts } from "./identity-facts.js";
+import { type JoinRecord, recordOf, removeRecord, writeRecord } from "./join-record.js";
+import type { Checked } from "./member-duties.js";
+import { hasMoved } from "./member-move.js";
+import { type Contact, tableOf } from "./messages.js";
+import { isSoleVoter, type OwnIdentity, ownIdentity, requestOf, storedUrlsOf } from "./own-identity.js";
+import { type JoinParts, listenMs, type RunningMember, sleep } from "./parts.js";
 import { Poll } from "./poll.js";
-import { isSoleVoter, isVouchedFor } from "./witnesses.js";
+import { vouches, witnessesIn } from "./witnesses.js";
 
 const reminderMs = 30_000;
 
-export interface StartCheckPorts {
-  own(): OwnIdentity;
-  /** Peer URLs to ask besides those of the founders, the member table and the callers. */
-  readonly contacts: readonly string[];
-  /** What an earlier process has found on these files. */
-  readonly displacement: Displacement | undefined;
-  /** Makes such a finding durable. */
-  noteDisplacement(found: Displacement): Promise<void>;
-  /** It has to wait, for this reason. */
-  held(reason: string): void;
-}
+/** The member's id must not be used again. `contacts` says where its cluster may be. */
+type Obsolete = Extract<Verdict, { kind: "obsolete" }> & { readonly contacts: readonly string[] };
 
-export type StartOutcome =
-  | (Extract<Verdict, { readonly kind: "obsolete" }> & { readonly urls: readonly string[] })
-  /** With `hasMoved`, the member table has to get the advertised URLs. For `committed`, see `latestCommitted`. */
-  | { readonly kind: "start"; readonly hasMoved: boolean; readonly committed: EntryId | undefined };
-
-/** Waits for as long as the identity is in doubt. Rejects as `noteDisplacement` does. */
-export async function checkAtStart(parts: JoinParts, ports: StartCheckPorts): Promise<StartOutcome> {
+/** Resolves when the member may run or is obsolete, however long that takes. `held` is told why it waits. Rejects with `DiskError`. */
+export async function checkAtStart<Opened extends RunningMember>(
+  parts: JoinParts,
+  opened: Opened,
+  record: JoinRecord | undefined,
+  held: (reason: string) => void,
+): Promise<Checked<Opened> | Obsolete> {
   const { env, config, join, size, callers, intervalMs } = parts;
-  // The files do not change while the member has not been started.
-  const stored = ports.own();
-  const storedUrls = storedUrlsOf(stored);
-  let { displacement } = ports;
-  // The URLs of a duplicate count in place of those that the own table gives this id.
-  const takenUrls = (): readonly string[] => (displacement?.kind === "duplicate" ? displacement.urls : []);
+  const admitted = record?.kind === "admitted" ? tableOf(record) : [];
+  // The files do not change before the member is started.
+  const stored = ownIdentity(parts, opened, admitted);
+  let earlier = record?.kind === "duplicate" || record?.kind === "superseded" ? record : undefined;
+  // A duplicate may have been found at URLs that this member's own table does not have.
+  const takenUrls = (): readonly string[] => (earlier?.kind === "duplicate" ? earlier.urls : []);
   const own = (): OwnIdentity => ({
     ...stored,
     reachedUrls: callers.reachedUrls,
     knownUrls: [...stored.knownUrls, ...takenUrls()],
   });
   const urls = (): readonly string[] => [
-    ...storedUrls,
+    ...storedUrlsOf(stored),
     ...stored.members.flatMap(({ peerUrls }) => peerUrls),
     ...founderUrls(join.target, size.value),
-    ...ports.contacts,
+    ...(record?.kind === "removed" ? record.contacts : []),
     ...takenUrls(),
-    ...(displacement?.kind === "superseded" ? [displacement.url] : []),
+    ...(earlier?.kind === "superseded" ? [earlier.url] : []),
     ...callers.urls,
   ];
   const poll = new Poll(parts, (url) => requestOf(own(), url));
+  const flags = { isStarting: true, isUnsafeRejoin: config.unsafeRejoin };
+  const judge = (): Verdict => judgeIdentity(gatherFacts(own(), poll.contacts, { ...flags, earlier }));
   const isSettled = (url: string): boolean => callers.reachedUrls.includes(url) || !poll.unansweredUrls.includes(url);
-  const isDecided = (): boolean => {
-    const verdict = judgeIdentity(own(), poll.contacts);
-    // A slower response may still overrule a forced cluster.
+  const hasHeardEnough = (): boolean => {
+    const verdict = judge();
+    // A forced cluster's word is not final, because a slower peer may still vouch for this member.
     if (verdict.kind === "obsolete") return verdict.forceId === undefined;
-    return storedUrls.every(isSettled) && isVouchedFor(stored, poll.contacts);
+    return storedUrlsOf(stored).every(isSettled) && witnessesIn(stored, poll.contacts).some(vouches);
   };
-  // The only voter knows no other member to query, and would lead at once.
-  await poll.gather(urls, isSoleVoter(stored) ? listenMs(parts) : 0, isDecided);
+  // A sole voter may know nobody to ask, and would lead at once. So it first gives others the time to call it.
+  await poll.gather(urls, isSoleVoter(stored) ? listenMs(parts) : 0, hasHeardEnough);
 
   let logged = { reason: "", at: 0 };
   for (;;) {
-    const now = env.clock.now();
-    const found = judgeIdentity(own(), poll.contacts, displacement);
-    const mayMove = config.unsafeRejoin || (isSoleVoter(stored) && displacement?.kind !== "duplicate");
-    const verdict = mayStart(found, { mayMove }) ? (judgeLeaderlessCallers(own(), poll.contacts) ?? found) : found;
-    if (verdict.kind === "obsolete") return { ...verdict, urls: poll.contacts.map(({ url }) => url) };
-    if ((verdict.kind === "duplicate" || verdict.kind === "superseded") && !isSameFinding(verdict, displacement)) {
-      displacement = verdict;
-      await ports.noteDisplacement(verdict);
+    const [verdict, contacts, now] = [judge(), poll.contacts.map(({ url }) => url), env.clock.now()];
+    if (verdict.mayRun) {
+      opened.peers.requireOfCandidates(latestCommitted(stored, poll.contacts));
+      // A finding of this start has ended, so the record that it replaced holds again.
+      if (earlier !== undefined && earlier !== record)
+        await (record ? writeRecord(env.disk, config.dataDir, record) : removeRecord(env.disk, config.dataDir));
+      return { opened, admitted, hasMoved: hasMoved(stored, verdict) };
     }
-    if (mayStart(verdict, { mayMove })) {
-      return {
-        kind: "start",
-        hasMoved: verdict.kind === "elsewhere" || hasLeftLocalUrl(stored),
-        committed: latestCommitted(stored, poll.contacts),
-      };
-    }
-    if (verdict.kind !== "current" && (verdict.reason !== logged.reason || now >= logged.at + reminderMs)) {
-      logged = { reason: verdict.reason, at: now };
-      ports.held(verdict.reason);
+    const isNew = (verdict.kind === "duplicate" || verdict.kind === "superseded") && verdict.reason !== earlier?.reason;
+    if (isNew) earlier = verdict;
+    if (isNew || verdict.kind === "obsolete")
+      await writeRecord(env.disk, config.dataDir, recordOf(verdict, opened.member, contacts));
+    if (verdict.kind === "obsolete") return { ...verdict, contacts };
+    const { reason } = verdict;
+    if (reason !== logged.reason || now >= logged.at + reminderMs) {
+      logged = { reason, at: now };
+      held(reason);
+      env.logger.log("warn", "automatic membership: this member waits, and sends no Raft message", { reason });
     }
     poll.ask(urls());
     await sleep(env.clock, intervalMs);
   }
 }
 
-function isSameFinding(found: Displacement, earlier: Displacement | undefined): boolean {
-  return found.kind === earlier?.kind && found.reason === earlier.reason;
-}
-
-function mayStart({ kind }: Verdict, { mayMove }: { readonly mayMove: boolean }): boolean {
-  return kind === "current" || (kind === "elsewhere" && mayMove);
+/** The latest entry that a peer has applied and this member has not. Every later leader must have it. */
+export function latestCommitted(own: OwnIdentity, contacts: readonly Contact[]): EntryId | undefined {
+  return witnessesIn(own, contacts)
+    .filter((each) => each.role === "peer" && !each.hasOwnId && !each.isQuarantined)
+    .filter((peer) => peer.listsOwnId && !peer.listsRemoved)
+    .map(({ appliedTerm = 0, appliedIndex = 0 }) => ({ term: appliedTerm, index: appliedIndex }))
+    .filter(({ index }) => index > own.appliedIndex)
+    .sort((a, b) => b.index - a.index)[0];
 }

@@ -1,82 +1,92 @@
 /**
- * Whose responses a member takes as evidence. A signature shows only that a process has the token or the CA, which a
- * neighbouring cluster or a copy of a volume may have too.
+ * Decides whose responses a member believes. A valid signature is not enough, because a neighbouring cluster or a copy
+ * may have the same join token or CA. See "Whom a member believes" in docs/internals/automatic-membership.md.
  */
 
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import { listsAt, listsUrl, sharesUrl } from "./addresses.js";
 import { isNamedApart, isStranger } from "./cluster-name.js";
 import { type Claim, type Contact, claimAt, idOf, tableOf } from "./messages.js";
-import type { OwnIdentity } from "./own-identity.js";
+import { isSoleVoter, type OwnIdentity } from "./own-identity.js";
 
-/** Another process that has responded from a member's files. */
+/**
+ * A `peer` has this member's cluster id and is believed. An `other-cluster` has another cluster id and is believed. A
+ * `leaderless-caller` would be a peer if it had a leader. Nothing that an `unknown` says is evidence.
+ */
+export type Role = "peer" | "other-cluster" | "leaderless-caller" | "unknown";
+
+/** Another process that has a member's files and has responded at `url`. */
 export interface Witness extends Claim {
   readonly url: string;
+  readonly role: Role;
   readonly table: readonly ClusterMember[];
+  /** It has been started. Otherwise it is still checking its own identity. */
   readonly isRunning: boolean;
+  /** It is an intact voter and has a leader. A learner does not count, as it would not notice that its leader is gone. */
+  readonly isWorkingVoter: boolean;
+  readonly isSameCluster: boolean;
+  /** It has another cluster id and another cluster name. */
   readonly isStranger: boolean;
-  readonly clusterName?: string | undefined;
+  readonly hasOwnId: boolean;
+  readonly listsOwnId: boolean;
+  /** Its table has a member that this member has removed. */
+  readonly listsRemoved: boolean;
 }
 
 export function witnessesIn(own: OwnIdentity, contacts: readonly Contact[]): readonly Witness[] {
   return contacts.flatMap((contact) => {
     const claim = claimAt(contact);
     if (claim === undefined || claim.instance === own.instance) return [];
-    const flags = { isRunning: contact.kind === "member", isStranger: isStranger(own, contact) };
-    return [{ ...claim, ...flags, url: contact.url, clusterName: contact.clusterName, table: tableOf(claim) }];
+    const [id, table] = [idOf(claim.id), tableOf(claim)];
+    const isVoter = votersIn(table).some((voter) => voter.id === id);
+    return {
+      ...{ ...claim, table, url: contact.url, role: roleOf(own, contact, claim) },
+      isRunning: contact.kind === "member",
+      isWorkingVoter: isVoter && claim.hasLeader === true && !claim.isQuarantined,
+      isSameCluster: idOf(claim.clusterId) === own.clusterId,
+      isStranger: isStranger(own, contact),
+      hasOwnId: id === own.id,
+      listsOwnId: table.some((member) => member.id === own.id),
+      listsRemoved: table.some((member) => own.removedIds.includes(member.id)),
+    };
   });
 }
 
-export function isBelieved(own: OwnIdentity, witness: Witness): boolean {
-  const isKnown = sharesUrl(own.knownUrls, [witness.url]);
-  if (!isSameCluster(own, witness)) return isKnown;
-  if (isForcedApart(own, witness) && !mayFollow(own, witness)) return false;
-  const isForcedSince = isForcedApart(own, witness) && witness.forceId !== "";
-  // Clusters that were begun without `--join` and with the same flags have the same ids.
-  const isNeighbour = isNamedApart(own.clusterName, witness.clusterName);
-  return isKnown || (isSoleVoter(own) && witness.hasLeader === true && !isForcedSince && !isNeighbour);
+function roleOf(own: OwnIdentity, { url, clusterName }: Contact, claim: Claim): Role {
+  const isKnown = sharesUrl(own.knownUrls, [url]);
+  if (idOf(claim.clusterId) !== own.clusterId) return isKnown ? "other-cluster" : "unknown";
+  if (isForcedApart(own, claim) && !mayFollow(own, url, claim)) return "unknown";
+  if (isKnown) return "peer";
+  // An old copy of a sole voter knows none of the members that joined later, so it has to believe those that call it.
+  // It does not believe a forced copy of itself, or a cluster whose ids are equal only because its flags were.
+  const isForcedSince = isForcedApart(own, claim) && claim.forceId !== "";
+  if (!isSoleVoter(own) || isForcedSince || isNamedApart(own.clusterName, clusterName)) return "unknown";
+  return claim.hasLeader === true ? "peer" : "leaderless-caller";
 }
 
 /**
- * Across a forced start a peer counts if it is where this member expects it, or if its cluster has a place at this
- * member's URL. A copy that was forced on another machine has neither.
+ * A process on the other side of a forced start counts if it responds where this member expects it, or if its cluster
+ * lists this member's URL. Neither is true of a copy that was forced on another machine.
  */
-function mayFollow(own: OwnIdentity, { id, url, table, forceId = "" }: Witness): boolean {
-  if (idOf(id) === own.id || own.overruledIds.includes(forceId)) return false;
-  return listsAt(own.members, idOf(id), url) || (listsAt(table, idOf(id), url) && listsUrl(table, own.advertisedUrls));
+function mayFollow(own: OwnIdentity, url: string, claim: Claim): boolean {
+  const [id, table] = [idOf(claim.id), tableOf(claim)];
+  if (id === own.id || own.overruledIds.includes(claim.forceId ?? "")) return false;
+  return listsAt(own.members, id, url) || (listsAt(table, id, url) && listsUrl(table, own.advertisedUrls));
 }
 
-/** Whether another voter that has a leader counts this member in. A learner would not notice the loss of its leader. */
-export function isVouchedFor(own: OwnIdentity, contacts: readonly Contact[]): boolean {
-  return witnessesIn(own, contacts)
-    .filter((peer) => isSameCluster(own, peer) && isBelieved(own, peer) && isWorkingVoter(peer))
-    .some((peer) => idOf(peer.id) !== own.id && peer.table.some(({ id }) => id === own.id));
+/** Whether the witness shows that this member's cluster is at work, and still counts it as a member. */
+export function vouches({ role, isWorkingVoter, hasOwnId, listsOwnId }: Witness): boolean {
+  return role === "peer" && isWorkingVoter && !hasOwnId && listsOwnId;
 }
 
-export function isWorkingVoter({ id, table, hasLeader, isQuarantined }: Witness): boolean {
-  return hasLeader === true && !isQuarantined && votersIn(table).some((voter) => voter.id === idOf(id));
-}
-
-export function isSameCluster(own: OwnIdentity, { clusterId }: Witness): boolean {
-  return idOf(clusterId) === own.clusterId;
-}
-
-/** Release 1.0.0 sends no force id, which matches any. */
+/** Whether a forced start lies between the two. Release 1.0.0 sends no force id, which matches any. */
 export function isForcedApart(one: Pick<Claim, "forceId">, other: Pick<Claim, "forceId">): boolean {
   return one.forceId !== undefined && other.forceId !== undefined && one.forceId !== other.forceId;
 }
 
-export function isSoleVoter({ id, log }: OwnIdentity): boolean {
-  return log?.voterIds.length === 1 && log.voterIds[0] === id;
-}
-
-/** Each side has removed a member that the other has kept, as only `--force-new-cluster` can bring about. */
-export function hasDiverged(own: OwnIdentity, peer: Witness): boolean {
-  return !own.removedIds.includes(own.id) && listsRemoved(own, peer);
-}
-
-export function listsRemoved({ removedIds }: OwnIdentity, { table }: Witness): boolean {
-  return table.some(({ id }) => removedIds.includes(id));
+/** Whether each of the two has removed a member that the other has kept. Only a forced start leads to that. */
+export function hasDiverged(own: OwnIdentity, witness: Witness): boolean {
+  return witness.isSubjectRemoved && witness.listsRemoved && !own.removedIds.includes(own.id);
 }
 
 export function votersIn(table: readonly ClusterMember[]): readonly ClusterMember[] {

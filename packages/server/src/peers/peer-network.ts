@@ -55,8 +55,8 @@ export class PeerNetwork implements PeerTransport {
   #member: Member | undefined;
   #routes: PeerRoutes | undefined;
   #requiredEntry: EntryId | undefined;
-  #isIgnored: ((message: Message) => boolean) | undefined;
   #isFutureVoter: ((id: bigint) => boolean) | undefined;
+  #ignoring: { test(message: Message): boolean; ignored(message: Message): void } | undefined;
 
   constructor(options: PeerNetworkOptions) {
     this.#options = options;
@@ -90,7 +90,9 @@ export class PeerNetwork implements PeerTransport {
       writeTimeoutMs,
       metrics: options.metrics,
       received: (message) => {
-        if (!this.#isFutile(message) && this.#isIgnored?.(message) !== true) this.#member?.receive(message);
+        if (this.#isFutile(message)) return;
+        if (this.#ignoring?.test(message) === true) this.#ignoring.ignored(message);
+        else this.#member?.receive(message);
       },
       becameActive: () => this.#member?.peerBecameActive(),
       disconnected: (id) => this.#member?.peerDisconnected(id),
@@ -157,9 +159,9 @@ export class PeerNetwork implements PeerTransport {
     this.#requiredEntry = committed;
   }
 
-  /** @internal Raft does not get the messages that pass this test. */
-  ignore(test: (message: Message) => boolean): void {
-    this.#isIgnored = test;
+  /** @internal The messages that pass this test go to `ignored`, and not to Raft. */
+  ignore(test: (message: Message) => boolean, ignored: (message: Message) => void): void {
+    this.#ignoring = { test, ignored };
   }
 
   /** @internal The learners that pass this test get their snapshots as promptly as voters. */
