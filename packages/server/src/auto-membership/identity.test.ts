@@ -68,6 +68,16 @@ test.each([
   ],
   ["it is one of two voters, and lacks a change", { voters: [1, 2] }, { voters: [1, 2], learners: [3] }, "obsolete"],
   ["it is a learner, and lacks a change", { voters: [2], learners: [1] }, {}, "current"],
+  [
+    "its promotion is not committed, and it lacks a change",
+    { voters: [2], learners: [1], pending: [1] },
+    {},
+    "current",
+  ],
+  ["its log does not have its addition yet", { voters: [2] }, {}, "current"],
+  ["no table gives it a URL", { members: [], log: undefined }, undefined, "current"],
+  ["its copy has more entries", { voters: [1] }, { id: 1, voters: [1], appliedIndex: 11 }, "duplicate"],
+  ["its copy responds at another URL", {}, { id: 1, url: urlOf(2) }, "current"],
   ["it has lost its database", { voters: [1, 2], log: undefined }, {}, "current"],
   ["a larger cluster has its URL", { voters: [1] }, { clusterId: "b" }, "superseded"],
   ["a larger cluster without a leader has its URL", { voters: [1] }, { clusterId: "b", hasLeader: false }, "current"],
@@ -121,6 +131,26 @@ test("a volume whose member has moved away needs a newer table to get its URL ba
     "elsewhere",
     "current",
   ]);
+});
+
+test("a table that is older than its own does not undo the finding of a duplicate", () => {
+  const found = { kind: "duplicate", urls: ["http://new:1"], index: 5 };
+  expect(judge(self({ reachedUrls: [urlOf(1)] }), [peer({ appliedIndex: 8 })], found).kind).toBe("elsewhere");
+});
+
+test.each([
+  ["its lost leader", {}, true],
+  ["another member", { id: 3 }, false],
+  ["a copy of the leader at another URL", { url: urlOf(3) }, false],
+  ["a forced copy of the leader", { forceId: "f" }, false],
+  ["a member of another cluster", { clusterId: "b" }, false],
+])("whether the leader has removed it, when %s says so", (_, other, counts) => {
+  expect(gatherFacts(self(), [peer({ ...removes, ...other })], { lostLeaderId: 2n }).isRemovedByLeader).toBe(counts);
+});
+
+test("a leader that the only voter has removed does not stop it", () => {
+  const mayRun = (id) => judge(self(forced), [], undefined, { callingLeader: { id } }).mayRun;
+  expect([mayRun(2n), mayRun(4n)]).toEqual([true, false]);
 });
 
 test("only a copy of the only voter is told that it may hold writes of its own", () => {
@@ -186,6 +216,24 @@ test.each([
   ["a stranger has it", { voters: [1, 2] }, [{ ...heir, clusterName: "x" }], "current"],
   ["a stranger has it after its removal", { voters: [2], removed: [1] }, [{ ...heir, clusterName: "x" }], "doubtful"],
   ["a new cluster has one of three machines", {}, [heir], "current"],
+  ["another of the three waits to join", {}, [heir, { id: 3, kind: "waiting" }], "doubtful"],
+  ["only its copy lists it", { voters: [1, 2] }, [heir, { id: 1, url: urlOf(3) }], "doubtful"],
+  ["the new cluster has no leader", { voters: [1, 2] }, [{ ...heir, hasLeader: false }], "current"],
+  ["DNS gives a cluster that has other URLs", { voters: [1, 2] }, [{ ...heir, urls: { 2: "http://x:1" } }], "current"],
+  [
+    "a new cluster has its own URL and one more",
+    { voters: [1, 2, 3] },
+    [heir, { ...heir, id: 1, voters: [1] }],
+    "current",
+  ],
+  ["a new cluster has none of its machines", { voters: [1, 3] }, [heir, { id: 3, kind: "waiting" }], "current"],
+  ["its log has removed the machine", { voters: [1, 2], log: { voterIds: [1n], learnerIds: [] } }, [heir], "current"],
+  [
+    "it was forced, and its original calls",
+    { ...forced, forceId: "f" },
+    [{ ...removes, ...caller, forceId: "", urls: { 2: caller.url, 4: urlOf(1) } }],
+    "obsolete",
+  ],
 ])("beside a neighbour, when %s", (_, own, others, kind) => {
   expect(judge(self(own), others.map(peer)).kind).toBe(kind);
 });
@@ -196,6 +244,7 @@ test.each([
   [{ kind: "starting" }, "superseded"],
   [{ hasLeader: false }, "superseded"],
   [{ kind: "waiting", url: urlOf(3) }, "superseded"],
+  [{ voters: [], isQuarantined: true }, "superseded"],
   [{ kind: "waiting" }, "current"],
   [{ voters: [2, 3] }, "current"],
   [{ clusterName: "x" }, "current"],
