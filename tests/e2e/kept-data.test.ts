@@ -1,11 +1,12 @@
 /** What earlier builds wrote: this one has all of it, and goes on with it. */
 
-import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { startEtcd } from "@etcd-ts/server";
 import { createNodeEnv, damagePorts } from "@etcd-ts/server/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { runTool } from "../../harness/backups/subject.js";
 import { contentsOf, unpackData } from "../../harness/data-files/kept-data.js";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
@@ -19,14 +20,16 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-function start(dataDirectory: string): Promise<Member> {
-  const flags = ["--data-dir", dataDirectory];
-  return Member.start({ name: "kept", command: ["node", join(repository, "bin/etcd")], flags });
+/** A member in this process starts in a fraction of the time that a new process takes. */
+async function contentsIn(dataDir: string): Promise<unknown> {
+  const etcd = await startEtcd({ name: "kept", dataDir });
+  return contentsOf(etcd.endpoints[0]).finally(() => etcd.close());
 }
 
 test.each(readdirSync(data))("data of %s", async (name) => {
   const contents = unpackData(join(data, name), directory);
-  const member = await start(directory);
+  const command = ["node", join(repository, "bin/etcd")];
+  const member = await Member.start({ name: "kept", command, dataDirectory: directory });
   try {
     const url = `http://${member.endpoint}`;
     expect(await contentsOf(url)).toEqual(contents);
@@ -34,8 +37,7 @@ test.each(readdirSync(data))("data of %s", async (name) => {
     const put = { key: btoa("new"), value: btoa("x") };
     expect((await fetch(`${url}/v3/kv/put`, { method: "POST", body: JSON.stringify(put) })).status).toBe(200);
     await member.stop({ force: true });
-    await member.boot();
-    expect(await contentsOf(url)).not.toEqual(contents);
+    expect(await contentsIn(directory)).not.toEqual(contents);
   } finally {
     await member.close();
   }
@@ -63,14 +65,9 @@ test.each(readdirSync(snapshots))("snapshot and backups of %s", async (name) => 
     const restored = join(directory, "restored");
     const words = ["snapshot", "restore", join(directory, saved), `--data-dir=${restored}`, "--name=kept"];
     const cluster = ["--initial-cluster=kept=http://127.0.0.1:1", "--initial-advertise-peer-urls=http://127.0.0.1:1"];
-    execFileSync("node", [join(repository, "bin/etcdutl"), ...words, ...cluster], { stdio: "ignore" });
-    const member = await start(restored);
-    try {
-      // It is another cluster's member now.
-      expect(await contentsOf(`http://${member.endpoint}`)).toEqual({ ...contents, members: [expect.any(String)] });
-    } finally {
-      await member.close();
-      rmSync(restored, { recursive: true });
-    }
+    await runTool("etcdutl", ...words, ...cluster);
+    // It is another cluster's member now.
+    expect(await contentsIn(restored)).toEqual({ ...contents, members: [expect.any(String)] });
+    rmSync(restored, { recursive: true });
   }
 });

@@ -12,6 +12,7 @@ import { keyTable } from "../../storage/checksums/verify-tables.js";
 import { unconfirmedRecord, writeDataRecord } from "../../storage/data-record.js";
 import { objectionToDamage } from "../acceptance.js";
 import { damage, env, flipAt, salvaged, writeDirectory } from "../testing/directories.js";
+import { auth, del, noise, put } from "../testing/requests.js";
 
 const parent = mkdtempSync(`${tmpdir()}/etcd-salvage-`);
 afterAll(() => rmSync(parent, { recursive: true }));
@@ -20,21 +21,7 @@ let count = 100;
 const directory = (requests, options?) =>
   writeDirectory(`${parent}/${count++}`, requests, { purged: options?.applied ?? requests.length, ...options });
 
-const put = (key, value, more = {}) => ({ put: { key: bytes(key), value: bytes(value), ...more } });
-const del = (key) => ({ deleteRange: { key: bytes(key) } });
-/** Does not compress, and is longer than the part of a row in which a flipped bit is corrected. */
-const noise = (seed, size = 700) =>
-  createHash("shake256", { outputLength: size })
-    .update(seed)
-    .digest("latin1" as never);
 const flipValue = (dataDir, value) => flipAt(dataDir, value.slice(-16), 0, 0x10);
-const auth = [
-  { authUserAdd: { name: "root", hashedPassword: btoa("hash of root") } },
-  { authRoleAdd: { name: "root" } },
-  { authUserGrantRole: { user: "root", role: "root" } },
-  { authUserAdd: { name: "alice", hashedPassword: btoa("hash of alice") } },
-  { authEnable: {} },
-];
 
 function contents(dataDir) {
   return readdirSync(dataDir, { recursive: true, encoding: "utf8" }).map((name) => {
@@ -543,63 +530,6 @@ test("the CORRUPT alarm does not reach the new cluster", async () => {
   const { rows, lines } = await salvaged([dataDir]);
   expect([rows.alarm, lines]).toEqual([{}, [expect.stringContaining("a CORRUPT alarm names its member")]]);
 });
-
-/** SALVAGE_ROUNDS=1000 searches longer. */
-test.each([1, 2] as const)(
-  "random damage in format %i never changes anything silently",
-  async (format) => {
-    let draws = 0;
-    const random = (below) => createHash("sha1").update(`${format} ${draws++}`).digest().readUInt32LE() % below;
-    const requests = [...auth, { leaseGrant: { id: 5n, ttl: 100 } }];
-    for (let i = 0; i < 400; i++) {
-      const key = `/registry/key${random(60)}`;
-      const value = `${key} ${"compressible ".repeat(random(9))}${noise(`${i}`, random(4) === 0 ? 900 : 4)}`;
-      requests.push(i === 150 ? { compaction: { revision: 100 } } : random(5) === 0 ? del(key) : put(key, value));
-    }
-    const originals = [
-      await directory(requests, { format, applied: 390, commitEntries: 100 }),
-      await directory(requests, { format, applied: 370, commitEntries: 130 }),
-      await directory(requests, { format }),
-    ];
-    const truth = await salvaged([originals[2]]);
-    const files = originals.map((dataDir) => readFileSync(`${dataDir}/member/lmdb-1/data.mdb`));
-    const usedByte = (file) => {
-      for (;;) {
-        // Headers are few and matter most.
-        const at = random(3) === 0 ? random(file.length >> 12) * 4096 + random(64) : random(file.length);
-        if (file.subarray(at, at + 8).some((byte) => byte !== 0)) return at;
-      }
-    };
-    const spoil = (at, change) => {
-      const file = Buffer.from(files[at]);
-      change(file, usedByte(file));
-      writeFileSync(`${originals[at]}/member/lmdb-1/data.mdb`, file);
-    };
-    const flip = (file, at) => {
-      file[at] ^= 1 << random(8);
-    };
-    const wipe = (size) => (file, at) => file.fill(0, at - (at % size), at - (at % size) + size);
-    for (let round = 0; round < Number(process.env.SALVAGE_ROUNDS ?? 12); round++) {
-      for (const at of [0, 1, 2]) spoil(at, flip);
-      const all = await salvaged(originals);
-      expect({ values: all.values, rows: all.rows }, `round ${round}: ${all.lines.join("\n")}`).toEqual({
-        values: truth.values,
-        rows: truth.rows,
-      });
-
-      spoil(0, [flip, wipe(8), wipe(512), wipe(4096)][round % 4]);
-      const one = await salvaged([originals[0]], { rootPassword: bytes("secret") });
-      const listed = `round ${round}: ${one.lines.join("\n")}`;
-      expect(one.isAuthEnabled, listed).toBe(true);
-      for (const key of Object.keys({ ...truth.values, ...one.values })) {
-        if (one.values[key] === truth.values[key]) continue;
-        if (one.values[key] === undefined) expect(listed).toMatch(/^(round \d+: )?(lost|uncertain)/m);
-        else expect(listed).toContain(`uncertain: key "${key}"`);
-      }
-    }
-  },
-  600_000,
-);
 
 test("a flipped bit in the root of the trees loses nothing", async () => {
   const dataDir = await directory([put("a", "1"), put("b", "2")]);
