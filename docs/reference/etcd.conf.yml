@@ -292,6 +292,9 @@ follower-pacing: true
 # Serve clients while this member is a learner. Add it with `etcdctl member add --learner` first. It cannot be combined with --join.
 replica: false
 
+# Preference for this member as the leader, from 0 to 1000. A leader hands over to the healthy voter with the highest priority above its own. Any voter can still be elected.
+leader-priority: 0
+
 # Serve the console, a web page for managing the cluster, at /console/ of the client URLs. It needs the JSON gateway.
 enable-console: true
 

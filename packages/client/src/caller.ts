@@ -24,6 +24,8 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
   /** Further metadata, e.g. of a caller on whose behalf the call is made. */
   readonly metadata?: MetadataEntries | undefined;
+  /** @internal Gets the trailers of a unary call that has succeeded. */
+  readonly onTrailers?: ((trailers: MetadataEntries) => void) | undefined;
 }
 
 /** A response whose header is there: every etcd server sends one. */
@@ -66,6 +68,11 @@ export interface CallerOptions {
   /** Fetches a token; undefined: calls carry none, or always `token`. */
   readonly authenticate: ((caller: Caller) => Promise<string | undefined>) | undefined;
   readonly token: string | undefined;
+}
+
+interface Received<Response> {
+  readonly message: Response;
+  readonly trailers?: MetadataEntries;
 }
 
 const requireLeaderEntry: readonly [string, string] = ["hasleader", "true"];
@@ -183,9 +190,10 @@ export class Caller {
         if (attempts?.isRepeat !== true) rules.onSend?.(this.clock.now());
         try {
           const sending = { metadata, timeoutMs: remainingMs, signal };
-          const { message } = await (rules.endpoint === undefined && this.health.hasChoice
+          const { message, trailers = [] } = await (rules.endpoint === undefined && this.health.hasChoice
             ? this.#sendTracked(connection, method.path, wire, state, sending)
             : send({ connection, opener: connection, attempts }, method.path, wire, sending));
+          options.onTrailers?.(trailers);
           return withHeader(message);
         } catch (thrown) {
           const failure = failureOf(thrown);
@@ -228,7 +236,7 @@ export class Caller {
     wire: UnaryRequest<Response>,
     { rules: { repeatable, untimed }, attempts }: RetryState,
     options: Sending,
-  ): Promise<{ readonly message: Response }> {
+  ): Promise<Received<Response>> {
     const { health, clock } = this;
     const sendTo = async (connection: Connection, opener: Connection, timeoutMs: number | undefined) => {
       health.sent(connection);
@@ -486,7 +494,7 @@ function send<Response>(
   path: string,
   wire: UnaryRequest<Response>,
   sending: Sending,
-): Promise<{ readonly message: Response }> {
+): Promise<Received<Response>> {
   if (attempts === undefined) return unary(opener, path, wire, sending);
   return attempts.send(connection, sending, (attempt) => unary(opener, path, wire, attempt));
 }

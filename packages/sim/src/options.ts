@@ -110,6 +110,8 @@ export interface SimOptions {
   readonly preVote: boolean;
   /** Whether members that start skip most of the first election timeout, once they reach a quorum. */
   readonly headStart: boolean;
+  /** The `--leader-priority` of the machines, in the order in which they are added. Further ones start the list again. */
+  readonly priorities: readonly number[];
   readonly progressNotifyMs: number;
   /** Whether clients use leases. Without, what they saw is also searched for an order, key by key. */
   readonly leases: boolean;
@@ -173,6 +175,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
   const operations = operationKinds.filter((kind) => draw(kind).chance(0.5) && (!onlySure || sureOperations.has(kind)));
   const leases = onlySure || draw("leases").chance(0.7);
   const isSure = faults.every((kind) => sureFaults.has(kind)) && operations.every((kind) => sureOperations.has(kind));
+  const renewsRevoked = leases && isSure && draw("renewsRevoked").chance(0.9);
   const drawn: SimOptions = {
     seed,
     seconds: defaultSeconds,
@@ -204,9 +207,11 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     detachedHashes: draw("detachedHashes").chance(0.5),
     preVote: draw("preVote").chance(0.8),
     headStart: draw("headStart").chance(0.5),
+    // A handover replaces a leader that is alive, which `renewsRevoked` rules out.
+    priorities: renewsRevoked ? [] : pick("priorities", [[], [], [], [1, 0, 0], [0, 1, 1], [0, 2, 1, 0, 3]]),
     progressNotifyMs: pick("progressNotify", [100, 600, 10_000]),
     leases,
-    renewsRevoked: leases && isSure && draw("renewsRevoked").chance(0.9),
+    renewsRevoked,
     users: draw("users").chance(0.2),
     txnReads: pick("txnReads", [0, 0, 0, 3]),
     valueBytes: pick("valueBytes", [0, 0, 0, 1000, 20_000]),

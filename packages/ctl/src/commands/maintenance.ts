@@ -4,6 +4,7 @@ import { maintenance } from "@etcd-ts/api";
 import type { DowngradeResponse, MoveLeaderResponse } from "@etcd-ts/api/etcdserverpb";
 import { badArguments, ExitCode, ExitError, formatDuration, hexId, parseUint64, textOf } from "@etcd-ts/cli";
 import type { WithHeader } from "@etcd-ts/client";
+import type { MetadataEntries } from "@etcd-ts/grpc";
 import type { Command, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { explainUnreachable } from "../unreachable.js";
@@ -40,7 +41,7 @@ export const moveLeaderCommand: Command = {
   usage: "<transferee-member-id>",
   short: "Transfers leadership to another etcd cluster member.",
   group: groups.maintenance,
-  run: async ({ args, connect }) => {
+  run: async ({ args, connect, io }) => {
     const [text] = args;
     if (text === undefined || args.length > 1) throw badArguments("move-leader command needs 1 argument");
     const target = targetOf(text);
@@ -49,15 +50,29 @@ export const moveLeaderCommand: Command = {
       const { maintenance: service } = clientOf(endpoint);
       const { leader, header } = await service.status(timed);
       if (leader !== header.memberId) continue;
-      const response: WithHeader<MoveLeaderResponse> = await service.moveLeader(target, timed);
+      let trailers: MetadataEntries = [];
+      const onTrailers = (received: MetadataEntries): void => {
+        trailers = received;
+      };
+      const response: WithHeader<MoveLeaderResponse> = await service.moveLeader(target, { ...timed, onTrailers });
       printer.message(maintenance.moveLeader.response, response, {
         simple: () => `Leadership transferred from ${hexId(leader)} to ${hexId(target)}\n`,
       });
+      const hold = trailers.find(([name]) => name === "leader-hold")?.[1];
+      if (hold !== undefined) io.error(holdNotice(target, Number(hold)));
       return;
     }
     throw badArguments(`no leader endpoint given at [${endpoints.join(" ")}]`);
   },
 };
+
+/** `seconds` is not a number if the new leader knows no priorities. */
+function holdNotice(leader: bigint, seconds: number): string {
+  const lower = `Member ${hexId(leader)} has a lower --leader-priority than another voter.`;
+  return Number.isNaN(seconds)
+    ? `${lower} It runs Go etcd or an earlier release, so it will not hand leadership back by itself.\n`
+    : `${lower} It keeps the leadership for ${seconds / 60} minutes, and then hands it to a preferred member.\n`;
+}
 
 function targetOf(text: string): bigint {
   try {

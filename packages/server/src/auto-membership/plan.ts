@@ -130,6 +130,12 @@ function planShrink(situation: Situation): Plan | undefined {
   return { kind: "remove-surplus", subject: surplus };
 }
 
+/** The voters that shrinking will remove. */
+export function surplusVoters(situation: Situation): readonly Candidate[] {
+  const voters = votersOf(situation);
+  return inRemovalOrder(situation, voters).slice(0, Math.max(0, voters.length - situation.clusterSize));
+}
+
 /** The order does not depend on who leads, so a new leader continues with the same member. */
 function inRemovalOrder(situation: Situation, voters: readonly ObservedMember[]): readonly ObservedMember[] {
   const criteria: readonly ((voter: ObservedMember) => boolean)[] = [

@@ -12,7 +12,7 @@ import { plainStatusOf, type Refusal } from "../refusal.js";
 import type { StatusRequest } from "./messages.js";
 import { Observer } from "./observer.js";
 import type { JoinParts, RunningMember } from "./parts.js";
-import { type Candidate, type ChangeKind, planStep } from "./plan.js";
+import { type Candidate, type ChangeKind, planStep, surplusVoters } from "./plan.js";
 
 export class Reconciler {
   readonly #parts: JoinParts;
@@ -64,12 +64,14 @@ export class Reconciler {
     const term = this.#leadingTerm();
     if (term === undefined) {
       this.#observer = undefined;
+      member.preferredLeader.leavingIds = [];
       return this.#wait(undefined);
     }
     const observer = this.#observer?.term === term ? this.#observer : new Observer(this.#parts, this.#running, term);
     this.#observer = observer;
     const polledAt = member.clock.now();
     await observer.poll();
+    member.preferredLeader.leavingIds = surplusVoters(observer.situation()).map(({ id }) => id);
     const draft = planStep(observer.situation());
     const unreachable = observer.hasUnreachableApplicant ? "A new member does not respond at its peer URL." : undefined;
     if (draft === undefined || draft.kind === "wait") return this.#wait(draft?.reason ?? unreachable);
@@ -82,8 +84,16 @@ export class Reconciler {
     const plan = planStep(observer.situation());
     if (plan === undefined || plan.kind === "wait") return this.#wait(plan?.reason);
     this.#wait(undefined);
-    if (plan.kind === "transfer-leadership") await new Promise((done) => member.moveLeader(plan.subject.id, done));
+    if (plan.kind === "transfer-leadership") await this.#handOver(plan.subject.id);
     else await this.#change(plan.kind, plan.subject);
+  }
+
+  /** All other voters are healthy at this step, so a preferred one is as good as the planned one. */
+  async #handOver(plannedId: bigint): Promise<void> {
+    const member = this.#member;
+    const others = member.membership.voters().filter(({ id }) => id !== plannedId && id !== member.memberId);
+    const successor = member.preferredLeader.successor([plannedId, ...others.map(({ id }) => id)]) ?? plannedId;
+    await new Promise((done) => member.moveLeader(successor, done));
   }
 
   /** Returns undefined unless this member leads and is fit to change the cluster. */

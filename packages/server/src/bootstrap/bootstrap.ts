@@ -277,6 +277,7 @@ function settingsOf(config: MemberConfig, memberLimits: MemberLimits = {}): Memb
     warningUnaryRequestMs: config.warningUnaryRequestMs,
     applyUnitsPerTurn: memberLimits.applyUnitsPerTurn ?? applyUnitsPerTurn,
     pacing: config.followerPacing === false ? noPacing : (memberLimits.pacing ?? pacingLimits),
+    leaderPriority: config.leaderPriority,
     hastensFirstElection: config.initialElectionTickAdvance,
     preVote: config.preVote,
     replica: config.replica,

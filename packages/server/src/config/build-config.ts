@@ -315,6 +315,10 @@ function checkFeatures(values: FlagValues): void {
   if (memoryLimit !== 0 && memoryLimit < 16 * 2 ** 20) {
     throw new InvalidConfig(`--memory-limit-bytes counts bytes and must be 0 or at least 16 MiB, not ${memoryLimit}`);
   }
+  const priority = values.get("leader-priority");
+  if (priority < 0 || priority > 1000) {
+    throw new InvalidConfig(`--leader-priority must be from 0 to 1000, not ${priority}`);
+  }
   if (values.get("max-learners") < 0) throw new InvalidConfig("--max-learners must be >=0");
   if (values.get("memory") && values.get("force-new-cluster")) {
     throw new InvalidConfig("--force-new-cluster needs data, which --memory does not keep");

@@ -373,6 +373,8 @@ export const flags = {
     help: "During a run of quick writes, send entries every 10 ms to a follower that has no clients and that the quorum does not need." },
   replica: { kind: "bool", default: "false", file: "replica", support: "full", group: "etcd-ts",
     help: "Serve clients while this member is a learner. Add it with `etcdctl member add --learner` first. It cannot be combined with --join." },
+  "leader-priority": { kind: "int", default: "0", file: "leader-priority", support: "full", group: "etcd-ts",
+    help: "Preference for this member as the leader, from 0 to 1000. A leader hands over to the healthy voter with the highest priority above its own. Any voter can still be elected." },
   "enable-console": { kind: "bool", default: "true", file: "enable-console", support: "full", group: "etcd-ts",
     help: "Serve the console, a web page for managing the cluster, at /console/ of the client URLs. It needs the JSON gateway." },
   "cluster-active-size": { kind: "ignored", default: "", file: "", support: "inert", group: "Ignored",

@@ -205,6 +205,9 @@ describe("command line", () => {
     ["--auto-compaction-mode=foo", '1: unknown auto-compaction-mode "foo"'],
     ["--auto-compaction-retention=foo", '1: error parsing CompactionRetention: time: invalid duration "foo"'],
     ["--auto-compaction-retention=-1", '1: error parsing CompactionRetention: time: missing unit in duration "-1"'],
+    ["--leader-priority=-1", "1: --leader-priority must be from 0 to 1000, not -1"],
+    ["--leader-priority=1001", "1: --leader-priority must be from 0 to 1000, not 1001"],
+    ["--leader-priority=high", '2: invalid value "high" for flag -leader-priority: parse error'],
     ["--compact-hash-check-time=0s", "1: --compact-hash-check-time must be >0 (set to 0s)"],
     [
       "--feature-gates=LeaseCheckpointPersist=true",

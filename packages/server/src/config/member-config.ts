@@ -32,6 +32,8 @@ export interface MemberConfig {
   readonly preVote: boolean;
   /** The default is true. */
   readonly followerPacing?: boolean;
+  /** The default is 0. */
+  readonly leaderPriority?: number;
   readonly strictReconfigCheck: boolean;
   readonly maxLearners: number;
   /** Whether the member serves clients while it is a learner. The default is false. */

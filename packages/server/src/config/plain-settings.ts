@@ -56,6 +56,7 @@ export function buildPlainSettings(values: FlagValues, notes: Note[]): PlainSett
     preVote: values.get("pre-vote"),
     memoryLimitBytes: values.get("memory-limit-bytes"),
     followerPacing: values.get("follower-pacing"),
+    leaderPriority: values.get("leader-priority"),
     strictReconfigCheck: values.get("strict-reconfig-check"),
     maxLearners: values.get("max-learners"),
     replica: values.get("replica"),

@@ -295,6 +295,7 @@ export class Consensus {
       // Without pre-vote a paced follower that campaigns in vain would delay those that can win.
       pacing: settings.preVote ? settings.pacing : { ...settings.pacing, heldMsMax: 0 },
       proposalBatchBytesMax,
+      successor: (ids) => ports.successor(ids),
       events: {
         softStateChanged: (state) => this.leadership.softStateChanged(state),
         readConfirmed: (context, index) => this.#reads.confirmed(context, index),
@@ -407,6 +408,7 @@ export class Consensus {
       electionTimeoutMs: this.electionTimeoutMs,
       requestTimeoutMs: this.requestTimeoutMs,
       activeSince: (id) => this.#ports.activeSince(id),
+      successor: (ids) => this.#ports.successor(ids),
       oldRenewalsMs: () => this.#campaigns.failover.oldRenewalsMs,
       tickIdleMs: () => this.#ticker.idleMs,
       linearizableRead: (done) => this.linearizableRead(done),

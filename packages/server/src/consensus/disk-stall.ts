@@ -28,6 +28,8 @@ export interface DiskStallOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly electionTimeoutMs: number;
+  /** See `LeadershipPorts.successor`. */
+  readonly successor?: (ids: readonly bigint[]) => bigint | undefined;
 }
 
 export class DiskStall {
@@ -35,6 +37,7 @@ export class DiskStall {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #electionTimeoutMs: number;
+  readonly #successor: DiskStallOptions["successor"];
   /**
    * How long the current write has lasted while the event loop was running; undefined while nothing is being written.
    */
@@ -48,6 +51,7 @@ export class DiskStall {
     this.#clock = options.clock;
     this.#logger = options.logger;
     this.#electionTimeoutMs = options.electionTimeoutMs;
+    this.#successor = options.successor;
   }
 
   /** Whether a disk stall has left this member neither acting as leader nor knowing another leader. */
@@ -106,17 +110,17 @@ export class DiskStall {
 
   #handOver(unsyncedMs: number, progress: ReturnType<RawNode["status"]>["progress"]): void {
     const self = this.#raft.basicStatus().id;
-    let best: { readonly id: bigint; readonly match: number } | undefined;
-    for (const { id, match, isLearner, recentActive } of progress) {
-      if (id === self || isLearner || !recentActive) continue;
-      if (best === undefined || match > best.match) best = { id, match };
-    }
+    const ids = progress
+      .filter(({ id, isLearner, recentActive }) => id !== self && !isLearner && recentActive)
+      .sort((a, b) => b.match - a.match)
+      .map(({ id }) => id);
+    const best = this.#successor?.(ids) ?? ids[0];
     if (best === undefined) return;
     this.#logger.log("warn", "a WAL write has stalled for an election timeout; transferring leadership", {
       "unsynced-for-ms": Math.round(unsyncedMs),
-      "transferee-member-id": best.id.toString(16),
+      "transferee-member-id": best.toString(16),
     });
     this.#isHandingOver = true;
-    this.#raft.transferLeader(best.id);
+    this.#raft.transferLeader(best);
   }
 }

@@ -24,6 +24,8 @@ export interface LeadershipPorts {
   readonly requestTimeoutMs: number;
   /** Monotonic milliseconds since when another member is reachable; undefined while it is not. */
   activeSince(id: bigint): number | undefined;
+  /** Chooses the voter to hand over to now. It is the first of `ids`, unless an equally good one has a higher priority. */
+  successor?(ids: readonly bigint[]): bigint | undefined;
   /** Milliseconds for which a leader that was replaced early may still renew leases; see `FastFailover`. */
   oldRenewalsMs(): number;
   /** Milliseconds since this member's last tick. */
@@ -164,15 +166,16 @@ export class Leadership {
   }
 
   /**
-   * A leader that is stopping transfers leadership to the voter that has been connected longest, so that the others
-   * need not wait for an election. If that voter disconnects meanwhile, as when a whole cluster is stopped, the next
-   * one is tried. Raft gives each an election timeout.
+   * A leader that is stopping transfers leadership to the voter that has been connected longest, or to a preferred one,
+   * so that the others need not wait for an election. If that voter disconnects meanwhile, as when a whole cluster is
+   * stopped, the next one is tried. Raft gives each an election timeout.
    */
   async transferBeforeStop(): Promise<void> {
     const { logger, electionTimeoutMs } = this.#ports;
     const asked = new Set<bigint>();
     while (this.isLeader) {
-      const id = this.#connectedLongest(asked);
+      const ids = this.#connectedVoters().filter((id) => !asked.has(id));
+      const id = this.#ports.successor?.(ids) ?? ids[0];
       if (id === undefined) return;
       asked.add(id);
       const refusal = await new Promise<Refusal | undefined>((resolve) => {
@@ -204,14 +207,12 @@ export class Leadership {
     this.#forwardedAtMs = this.#ports.clock.now();
   }
 
-  #connectedLongest(except: ReadonlySet<bigint>): bigint | undefined {
+  /** The other voters that are connected, the one that has been so longest first. */
+  #connectedVoters(): readonly bigint[] {
     const { memberId, membership, activeSince } = this.#ports;
-    let longest: { readonly id: bigint; readonly since: number } | undefined;
-    for (const { id } of membership.voters()) {
-      const since = id === memberId || except.has(id) ? undefined : activeSince(id);
-      if (since !== undefined && (longest === undefined || since < longest.since)) longest = { id, since };
-    }
-    return longest?.id;
+    const ids = membership.voters().map(({ id }) => id);
+    const connected = ids.filter((id) => id !== memberId && activeSince(id) !== undefined);
+    return connected.sort((a, b) => (activeSince(a) ?? 0) - (activeSince(b) ?? 0));
   }
 
   /** Raft's role or leader changed. */

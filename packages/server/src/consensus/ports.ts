@@ -69,6 +69,8 @@ export interface ConsensusPorts {
   probe(id: bigint, done: (isRefused: boolean) => void): void;
   /** See `PeerTransport.supportsRetries`. */
   supportsRetries(id?: bigint): boolean | undefined;
+  /** See `LeadershipPorts.successor`. */
+  successor(ids: readonly bigint[]): bigint | undefined;
   /** The current revision of the store. */
   revision(): number;
   membershipChanged(effect: MembershipEffect): void;

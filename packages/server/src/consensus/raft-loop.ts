@@ -125,6 +125,8 @@ export interface RaftLoopOptions {
   readonly pacing: PacingLimits;
   /** Encoded bytes of proposals in one message to raft. */
   readonly proposalBatchBytesMax: number;
+  /** See `LeadershipPorts.successor`. */
+  readonly successor?: (ids: readonly bigint[]) => bigint | undefined;
 }
 
 /** A proposal that waits to be appended or forwarded, which needs a leader. The loop sets `term` and `isBound`. */

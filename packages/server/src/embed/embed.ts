@@ -124,7 +124,7 @@ async function runMember({ world, config, access, rootPassword }: Surroundings, 
       env.logger.log("info", "closing etcd server", nameFields(config));
       autoMembership?.stop();
       // Before clients are drained, which takes the whole grace period when they have watches.
-      await member.resign();
+      await member.resignToStop();
       await tasks.stop();
       await stopChecks(assembled);
       await clients.close(requestTimeoutMs(config));

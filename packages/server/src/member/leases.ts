@@ -68,10 +68,14 @@ export class Leases {
   }
 
   timeToLive(id: bigint, keys: boolean, done: (result: TimeToLiveOutcome) => void): void {
-    if (this.#ports.isLeader()) return this.timeToLiveHere(id, keys, done);
     const { forward } = this.#ports;
-    if (forward === undefined) return done({ refusal: "noLeader" });
-    forward.timeToLive(id, keys, done);
+    if (!this.#ports.isLeader()) return forward ? forward.timeToLive(id, keys, done) : done({ refusal: "noLeader" });
+    this.timeToLiveHere(id, keys, (result) => {
+      // This member has just handed over, or has just taken over and does not keep the leases yet.
+      const isChanging = "refusal" in result && result.refusal === "leaderChanged";
+      if (isChanging && forward !== undefined) forward.timeToLive(id, keys, done);
+      else done(result);
+    });
   }
 
   timeToLiveHere(id: bigint, keys: boolean, done: (result: TimeToLiveOutcome) => void): void {

@@ -31,6 +31,7 @@ import type { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.j
 import type { RepairFiles } from "../storage/snapshot/repair-files.js";
 import type { Wal } from "../storage/wal/wal.js";
 import type { LeaseForwarding } from "./leases.js";
+import type { PreferencePeers } from "./preferred-leader.js";
 
 export interface MemberSettings extends ConsensusSettings {
   /** A negative value turns the quota off. */
@@ -40,6 +41,8 @@ export interface MemberSettings extends ConsensusSettings {
   /** @internal Hashes the compactions of a small database as those of a large one, so that the simulator runs that code. */
   readonly detachesAllHashes?: boolean | undefined;
   readonly autoCompaction: AutoCompaction;
+  /** @internal */
+  readonly leaderPriority?: number | undefined;
   /** The thresholds above which an apply or a read, and a unary call, are logged as slow. */
   readonly warningApplyMs: number;
   readonly warningUnaryRequestMs: number;
@@ -79,6 +82,8 @@ export interface PeerTransport {
    * false if any peer does not.
    */
   supportsRetries?(id?: bigint): boolean | undefined;
+  /** @internal */
+  readonly preference?: PreferencePeers;
   readonly leases: LeaseForwarding;
   /** Asks the leader to promote a learner. */
   promote(promotion: Promotion, done: (result: Promoted) => void): void;

@@ -33,9 +33,17 @@ import { MemberDatabase } from "./member-database.js";
 import type { MemberParts } from "./member-parts.js";
 import { logMembership } from "./membership-log.js";
 import { OwnRequests, type Propose } from "./own-requests.js";
+import type { PreferredLeader } from "./preferred-leader.js";
 import { ProgressTimer } from "./progress-timer.js";
 import { Requests } from "./requests.js";
-import { makeAuthentication, makeAutoCompactor, makeLeaseLoop, makeLeases, makeSlowRequests } from "./wiring.js";
+import {
+  makeAuthentication,
+  makeAutoCompactor,
+  makeLeaseLoop,
+  makeLeases,
+  makePreferredLeader,
+  makeSlowRequests,
+} from "./wiring.js";
 
 export interface RuntimeListener {
   refreshMetrics(): void;
@@ -59,6 +67,7 @@ export class MemberRuntime {
   readonly requests: Requests;
   readonly leases: Leases;
   readonly learner: LearnerMonitor;
+  readonly preferredLeader: PreferredLeader;
   readonly #parts: MemberParts;
   readonly #listener: RuntimeListener;
   readonly #entries: AppliedEntries;
@@ -131,6 +140,7 @@ export class MemberRuntime {
     this.learner = this.#makeLearnerMonitor();
     this.requests = this.#makeRequests();
     this.leases = makeLeases(wiring);
+    this.preferredLeader = makePreferredLeader(wiring, this.quarantine);
     this.#leaseLoop = makeLeaseLoop(wiring, (id, revision) => this.#listener.leaseExpired(id, revision));
     this.#autoCompactor = makeAutoCompactor(wiring);
   }
@@ -143,9 +153,14 @@ export class MemberRuntime {
     this.#autoCompactor?.start();
   }
 
+  resignToStop(): Promise<void> {
+    this.preferredLeader.stopping();
+    return this.consensus.leadership.resign();
+  }
+
   async stop(): Promise<void> {
     if (this.#stopped) return;
-    await this.consensus.leadership.resign();
+    await this.resignToStop();
     this.#stopped = true;
     this.quarantine.stop();
     this.#leaseLoop.stop();
@@ -175,6 +190,7 @@ export class MemberRuntime {
       activeSince: (id) => transport?.activeSince(id),
       connectedSince: (id) => transport?.connectedSince?.(id),
       probe: (id, done) => transport?.probe?.(id, done),
+      successor: (ids) => this.preferredLeader.successor(ids),
       supportsRetries: (id) => transport?.supportsRetries?.(id),
       maySendSnapshot: () => this.quarantine.may("sendCopy"),
       revision: () => this.#parts.mvcc.currentRevision(),
@@ -198,6 +214,7 @@ export class MemberRuntime {
         this.#writes.tick(now, this.consensus.requestTimeoutMs, this.consensus.leaderlessAtMs);
         this.#progress.tick(now);
         this.lastHour.ticked(now);
+        this.preferredLeader.ticked(now);
         this.database.updateCheckpoint();
         this.#memoryQuota?.update();
         this.learner.tick(now);
@@ -244,6 +261,7 @@ export class MemberRuntime {
       isLeader: () => this.consensus.leadership.isLeader,
       progress: () => this.consensus.status().progress,
       isConnected: (id) => this.#parts.transport?.activeSince(id) !== undefined,
+      successor: (ids) => this.preferredLeader.successor(ids),
       moveLeader: (to, done) => this.consensus.leadership.moveLeader(to, done),
       raiseCorrupt: (done) => this.ownRequests.raiseCorrupt(memberId, done),
       avoidLeadership: (avoids) => this.#parts.raft.avoidLeadership(avoids),

@@ -52,6 +52,7 @@ import { MemberHeaders } from "./member-headers.js";
 import type { Live, MemberParts, MemberSettings, Promoted, Promotion } from "./member-parts.js";
 import { MemberRuntime } from "./member-runtime.js";
 import { mirrorState } from "./mirror-state.js";
+import type { PreferredLeader } from "./preferred-leader.js";
 import type { Requests } from "./requests.js";
 import type { SnapshotInstaller } from "./snapshot-installer.js";
 
@@ -90,6 +91,8 @@ export class Member {
   readonly retries: Retries;
   /** @internal */
   readonly learner: LearnerMonitor;
+  /** @internal */
+  readonly preferredLeader: PreferredLeader;
   /** Called on the leader with the revision after the revoke. */
   onLeaseExpired: ((id: bigint, revision: number) => void) | undefined;
   onTxnRan: ((call: ServerCall, succeeded: boolean) => void) | undefined;
@@ -140,6 +143,7 @@ export class Member {
     this.requests = runtime.requests;
     this.leases = runtime.leases;
     this.learner = runtime.learner;
+    this.preferredLeader = runtime.preferredLeader;
     this.share = new TurnShare(this.scheduler);
     this.headers = new MemberHeaders(parts, () => this.appliedTerm);
     this.ids = this.#consensus.ids;
@@ -192,6 +196,11 @@ export class Member {
   /** Hands leadership to another member, if this one leads. It goes on serving as a follower. */
   resign(): Promise<void> {
     return this.#consensus.leadership.resign();
+  }
+
+  /** @internal Like `resign`, and tells the next leader not to hand leadership back. */
+  resignToStop(): Promise<void> {
+    return this.#runtime.resignToStop();
   }
 
   /** Ends everything that runs, flushes and closes what it owns. Callers that wait get "server stopped". */

@@ -7,11 +7,13 @@ import type { ProposalDone } from "../consensus/proposals.js";
 import { type AutoCompactor, createAutoCompactor } from "../maintenance/auto-compactor.js";
 import { LeaseLoop } from "../maintenance/lease-loop.js";
 import { SlowRequests } from "../observability/telemetry/slow-requests.js";
+import type { Quarantine } from "../quarantine/quarantine.js";
 import type { Scheduler } from "../scheduler/scheduler.js";
 import type { ExpiryClock } from "./expiry-clock.js";
 import { Leases } from "./leases.js";
 import type { MemberParts } from "./member-parts.js";
 import type { OwnRequests } from "./own-requests.js";
+import { PreferredLeader } from "./preferred-leader.js";
 
 export interface Wiring {
   readonly parts: MemberParts;
@@ -95,6 +97,20 @@ export function makeLeaseLoop(
       });
     },
     checkpoint: (checkpoints) => ownRequests.checkpoint(checkpoints, () => {}),
+  });
+}
+
+export function makePreferredLeader({ parts, consensus }: Wiring, quarantine: Quarantine): PreferredLeader {
+  const { memberId, clock, logger, membership, raft, transport, defragmentation } = parts;
+  return new PreferredLeader({
+    ...{ memberId, clock, logger, membership, raft },
+    priority: parts.settings.leaderPriority ?? 0,
+    electionTimeoutMs: consensus.electionTimeoutMs,
+    leadership: consensus.leadership,
+    peers: transport?.preference,
+    connectedSince: (id) => transport?.connectedSince?.(id),
+    appliedIndex: () => consensus.applier.index,
+    unfit: () => (quarantine.isActive ? "quarantined" : defragmentation.isRunning ? "defragmenting" : undefined),
   });
 }
 

@@ -12,6 +12,8 @@ export interface LocalIdentity {
   readonly clusterId: bigint;
   /** Own advertised peer URLs. */
   peerUrls(): readonly string[];
+  /** @internal */
+  readonly leaderPriority?: number | undefined;
 }
 
 export function hexId(id: bigint): string {
@@ -26,6 +28,18 @@ export function parseHexId(text: string | undefined): bigint | undefined {
 /** On both sides of a peer stream: this member takes part in safe retries (docs/internals/retries.md). */
 export const retriesHeader = "x-etcd-ts-retries";
 
+const priorityHeader = "x-etcd-ts-leader-priority";
+
+/** On both sides of a peer stream: this member's `--leader-priority`, unless it is 0. */
+export function priorityHeaders({ leaderPriority = 0 }: LocalIdentity): Record<string, string> {
+  return leaderPriority === 0 ? {} : { [priorityHeader]: String(leaderPriority) };
+}
+
+export function priorityIn(headers: Readonly<Record<string, string>>): number {
+  const text = headers[priorityHeader] ?? "";
+  return /^\d{1,9}$/.test(text) ? Number(text) : 0;
+}
+
 export function requestHeaders(local: LocalIdentity): Record<string, string> {
   return {
     "x-server-from": hexId(local.memberId),
@@ -33,6 +47,7 @@ export function requestHeaders(local: LocalIdentity): Record<string, string> {
     "x-min-cluster-version": minClusterVersion,
     "x-etcd-cluster-id": hexId(local.clusterId),
     [retriesHeader]: "1",
+    ...priorityHeaders(local),
     "x-peerurls": local.peerUrls().join(","),
   };
 }

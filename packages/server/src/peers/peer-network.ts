@@ -9,6 +9,7 @@ import type { Env, Listener, ServedRequest } from "../env.js";
 import type { LeaseForwarding } from "../member/leases.js";
 import type { Member } from "../member/member.js";
 import type { PeerTransport, Promoted, Promotion } from "../member/member-parts.js";
+import type { PreferencePeers } from "../member/preferred-leader.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { serverVersion } from "../version.js";
 import { hexId } from "./identity.js";
@@ -16,6 +17,7 @@ import { type LeaderLookup, reportMisdirected } from "./leader-requests.js";
 import { forwardLeases } from "./lease-forwarding.js";
 import { type EntryId, isCandidateBehind } from "./message-gate.js";
 import { type EndpointPorts, PeerRoutes } from "./peer-routes.js";
+import { exchangePreference } from "./preference-exchange.js";
 import { forwardPromotion } from "./promotion-forwarding.js";
 import { RaftTransport } from "./raft-transport.js";
 import { announceRowStreams, receiveSnapshot } from "./snapshot-receiver.js";
@@ -27,6 +29,8 @@ export interface PeerNetworkOptions {
   readonly clusterId: bigint;
   readonly advertisedUrls: readonly string[];
   readonly electionMs: number;
+  /** @internal */
+  readonly leaderPriority?: number | undefined;
   readonly requestTimeoutMs: number;
   /** Milliseconds that another member may send nothing, or take nothing, while it is waited for. */
   readonly readTimeoutMs: number;
@@ -67,6 +71,7 @@ export class PeerNetwork implements PeerTransport {
       memberId: options.memberId,
       clusterId: options.clusterId,
       peerUrls: () => options.advertisedUrls,
+      leaderPriority: options.leaderPriority,
     };
     const { readTimeoutMs, writeTimeoutMs } = options;
     this.#sender = new SnapshotSender({
@@ -127,6 +132,18 @@ export class PeerNetwork implements PeerTransport {
       },
     };
     this.leases = forwardLeases(this.#lookup);
+  }
+
+  /** @internal */
+  get preference(): PreferencePeers {
+    const { env, clusterId, electionMs: timeoutMs } = this.#options;
+    const transport = this.#transport;
+    return {
+      priorityOf: (id) => transport.priorityOf(id),
+      hears: (id) => transport.hears(id),
+      exchange: (to, pauses) =>
+        exchangePreference(env.network, { to, clusterId, urls: transport.urlsOf(to), timeoutMs, pauses }),
+    };
   }
 
   /** Connects to the first peers known, by id, and serves the peer port. */

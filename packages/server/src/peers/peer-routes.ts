@@ -21,6 +21,12 @@ import { readBody } from "./body.js";
 import { reasonToAbstain, standingHeaders } from "./data-standing.js";
 import { hexId } from "./identity.js";
 import { digestPath, serveDigest } from "./peer-digests.js";
+import {
+  decodePreferenceRequest,
+  encodePreferenceResponse,
+  preferenceBytesMax,
+  preferencePath,
+} from "./preference-exchange.js";
 
 /** Source: leasehttp.maxLeaseRequestBytes. */
 const leaseBodyBytesMax = 64 * 1024;
@@ -79,6 +85,9 @@ export class PeerRoutes {
       case "/leases":
       case "/leases/internal":
         this.#ifAddressed(request, () => this.#leases(request, path));
+        return true;
+      case preferencePath:
+        this.#ifAddressed(request, () => this.#preference(request));
         return true;
       case digestPath:
         this.#get(request, () => this.#ifAddressed(request, () => serveDigest(this.#member, request)));
@@ -183,6 +192,19 @@ export class PeerRoutes {
           });
           request.respond(200, { ...this.#clusterHeader(), ...standing(), "content-type": "application/json" }, json);
         });
+      },
+      () => request.respond(400, { ...plain, ...closing }, "error reading body\n"),
+    );
+  }
+
+  #preference(request: ServedRequest): void {
+    if (request.method !== "POST") return request.respond(405, { ...plain, allow: "POST" }, "Method Not Allowed\n");
+    this.#read(request, preferenceBytesMax).then(
+      (body) => {
+        const pauses = decodePreferenceRequest(body);
+        if (pauses === undefined) return request.respond(400, plain, "error unmarshalling request\n");
+        const response = encodePreferenceResponse(this.#member.preferredLeader.respond(pauses));
+        request.respond(200, { "content-type": "application/json" }, response);
       },
       () => request.respond(400, { ...plain, ...closing }, "error reading body\n"),
     );

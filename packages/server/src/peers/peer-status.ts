@@ -7,12 +7,16 @@
 
 import type { Clock, Logger } from "../env.js";
 import type { PeerMetrics } from "../metrics/member-metrics.js";
-import { hexId, retriesHeader } from "./identity.js";
+import { hexId, priorityIn, retriesHeader } from "./identity.js";
 
 export class PeerStatus {
   readonly metrics: PeerMetrics;
   /** As the headers of the last stream said; undefined before the first. */
   supportsRetries: boolean | undefined;
+  /** As the headers of the last stream said. */
+  leaderPriority = 0;
+  /** When a stream from the peer last delivered anything, in monotonic milliseconds. */
+  heardAtMs: number = Number.NEGATIVE_INFINITY;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #id: bigint;
@@ -52,6 +56,7 @@ export class PeerStatus {
   /** The peer's headers for a stream in either direction. */
   introduced(headers: Readonly<Record<string, string>>): void {
     this.supportsRetries = headers[retriesHeader] === "1";
+    this.leaderPriority = priorityIn(headers);
   }
 
   streamOpened(): void {

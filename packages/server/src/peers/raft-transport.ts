@@ -12,7 +12,7 @@ import type { ServedRequest } from "../env.js";
 import { createPeerMetrics, type PeerMetrics } from "../metrics/member-metrics.js";
 import { serverVersion } from "../version.js";
 import { readBody } from "./body.js";
-import { hexId, incompatibility, parseHexId, retriesHeader } from "./identity.js";
+import { hexId, incompatibility, parseHexId, priorityHeaders, retriesHeader } from "./identity.js";
 import { malformed, misdirected } from "./message-gate.js";
 import { Peer, type PeerEnvironment, type StreamKind } from "./peer.js";
 import { PeerStatus } from "./peer-status.js";
@@ -124,10 +124,26 @@ export class RaftTransport {
     return true;
   }
 
+  /** See `PreferencePeers`. */
+  priorityOf(id: bigint): number {
+    return this.#peers.get(id)?.status.leaderPriority ?? 0;
+  }
+
+  /** See `PreferencePeers`. Unlike `activeSince`, it does not change when a single request fails. */
+  hears(id: bigint): boolean {
+    const { clock, readTimeoutMs } = this.#options;
+    return clock.now() - (this.#peers.get(id)?.status.heardAtMs ?? Number.NEGATIVE_INFINITY) < readTimeoutMs;
+  }
+
+  /** The URLs at which a peer is dialled. */
+  urlsOf(id: bigint): readonly string[] {
+    return this.#peers.get(id)?.picker.urls ?? [];
+  }
+
   /** Whether every URL of a peer refuses a new connection. */
   refusesConnections(id: bigint): Promise<boolean> {
     const { network, dialTimeoutMs } = this.#options;
-    return refusesConnections(network, this.#peers.get(id)?.picker.urls ?? [], dialTimeoutMs);
+    return refusesConnections(network, this.urlsOf(id), dialTimeoutMs);
   }
 
   /** What is counted of the traffic with a peer; of others nothing is kept. */
@@ -251,7 +267,12 @@ export class RaftTransport {
     }
     this.metricsOf(id).serverVersion = (request.headers["x-server-version"] ?? "").slice(0, versionLengthMax);
     peer.status.introduced(request.headers);
-    const headers = { ...this.#clusterHeader(), "x-server-version": serverVersion, [retriesHeader]: "1" };
+    const headers = {
+      ...this.#clusterHeader(),
+      "x-server-version": serverVersion,
+      [retriesHeader]: "1",
+      ...priorityHeaders(this.#options.local),
+    };
     peer.attach(kind, request.openBody(200, headers, this.#options.writeTimeoutMs));
   }
 }

@@ -116,6 +116,7 @@ export class StreamReader {
     stream.start(
       (chunk) => {
         this.#lastHeardAt = this.#ports.clock.now();
+        this.#ports.status.heardAtMs = this.#lastHeardAt;
         this.#ports.status.metrics.receivedBytes += chunk.length;
         try {
           decoder.push(chunk);

@@ -30,6 +30,8 @@ export interface QuarantinePorts {
   /** Returns what the leader knows of the other members. */
   progress(): Status["progress"];
   isConnected(id: bigint): boolean;
+  /** @internal See `LeadershipPorts.successor`. */
+  successor?(ids: readonly bigint[]): bigint | undefined;
   /** Calls `done` when the transfer has succeeded or failed. */
   moveLeader(to: bigint, done: () => void): void;
   raiseCorrupt(done: () => void): void;
@@ -218,7 +220,7 @@ export class Quarantine {
     }
   }
 
-  /** The connected voter with the longest log that no alarm names. */
+  /** The connected voter with the longest log that no alarm names, or a preferred one that is as good. */
   #nextSuccessor(): bigint | undefined {
     const { memberId, progress, isConnected } = this.#ports;
     const alarmed = this.#alarmed();
@@ -226,7 +228,8 @@ export class Quarantine {
       .filter(({ id, isLearner }) => id !== memberId && !isLearner && !alarmed.includes(id) && isConnected(id))
       .sort((left, right) => right.match - left.match);
     if (candidates.every(({ id }) => this.#asked.has(id))) this.#asked.clear();
-    const successor = candidates.find(({ id }) => !this.#asked.has(id))?.id;
+    const ids = candidates.map(({ id }) => id).filter((id) => !this.#asked.has(id));
+    const successor = this.#ports.successor?.(ids) ?? ids[0];
     if (successor !== undefined) this.#asked.add(successor);
     return successor;
   }

@@ -15,7 +15,7 @@ import type { Refusal } from "../refusal.js";
 import { isDamage } from "../storage/checksums/damage.js";
 import { ImageAbortedError } from "../storage/snapshot/pin.js";
 import { serverVersion } from "../version.js";
-import { type Handler, type Handlers, unary } from "./method.js";
+import { type Handler, type Handlers, sendWith, unary } from "./method.js";
 import { snapshotService } from "./snapshot.js";
 
 /** Source: etcd ErrUnknownMethod, which is not mapped. */
@@ -46,8 +46,8 @@ export type MaintainedMember = DowngradingMember &
     | "images"
     | "isLearner"
     | "leader"
-    | "moveLeader"
     | "mvcc"
+    | "preferredLeader"
     | "quarantine"
     | "quotaBytes"
     | "requests"
@@ -76,7 +76,13 @@ export function maintenanceServices(member: MaintainedMember): Handlers {
     }),
 
     unary(maintenance.moveLeader, (context, { targetId }, respond) => {
-      member.moveLeader(targetId, (refusal) => (refusal === undefined ? respond({}) : context.refuse(refusal)));
+      member.preferredLeader.moveLeader(targetId, (refusal, hold) => {
+        if (refusal !== undefined) return context.refuse(refusal);
+        if (hold === undefined) return respond({});
+        const value = hold === "unlimited" ? hold : String(hold.durationMs / 1000);
+        sendWith(context.call, maintenance.moveLeader.response, {});
+        context.call.end({ code: 0, message: "", trailers: [["leader-hold", value]] });
+      });
     }),
 
     downgradeService(member),

@@ -17,6 +17,7 @@ export const regressionOverrides: Overrides = {
   retriers: 0,
   replicas: 0,
   coldDisk: false,
+  priorities: [],
 };
 
 const quiet: Overrides = {

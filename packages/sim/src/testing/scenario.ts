@@ -18,6 +18,8 @@ export class Scenario {
   readonly world: World = new World();
   readonly cluster: Cluster;
   readonly logged: Set<string> = new Set();
+  /** The field `reason` of all log lines. */
+  readonly reasons: Set<unknown> = new Set();
   readonly #caller: Caller;
   readonly #violations: string[] = [];
 
@@ -33,13 +35,17 @@ export class Scenario {
       headStart: false,
       heldMsMax: 10,
       leafStreams: true,
+      priorities: [],
       ...overrides,
     };
     this.cluster = new Cluster(this.world, random.split("cluster"), options, {
       metrics: () => new MemberMetrics({ extensive: false }),
       violation: (reason) => this.#violations.push(reason),
       iterationEnded: () => {},
-      log: (_node, _level, message) => void this.logged.add(message),
+      log: (_node, _level, message, fields) => {
+        this.logged.add(message);
+        this.reasons.add(fields?.["reason"]);
+      },
     });
     this.#caller = new Caller(this.world, random.split("caller"), 0.3);
     this.cluster.start();
