@@ -61,7 +61,7 @@ export const everythingBugs: readonly Bug[] = [
     file: "server/src/auto-membership/identity-facts.ts",
     find: "placeOf(own, peers, taken);",
     replace: "{ urls: [], index: 0 };",
-    replay: run(1, ["clone"], three),
+    replay: run(3, ["clone"], three),
   },
   {
     name: "forced-copy-believed",
