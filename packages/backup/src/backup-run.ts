@@ -7,35 +7,30 @@
  */
 
 import { randomBytes } from "node:crypto";
+import { assert } from "@etcd-ts/api";
 import type { Proof, Uncertainty } from "@etcd-ts/api/backuppb";
 import { isCompactedError } from "@etcd-ts/client";
 import { type BackupFile, isLater, type NamedFile, totalBytesOf } from "./backup-file.js";
-import { type Candidate, type Survey, supersedes } from "./candidates.js";
+import { type Candidate, isOpen, type Survey, tryInOrder } from "./candidates.js";
 import { type History, lastFileOf } from "./catalogue.js";
 import type { RecordVisitor } from "./changes-file.js";
-import { type Capture, lineageOf, proofOfSnapshot } from "./compare.js";
+import { type Capture, compareWith, proofOfSnapshot } from "./compare.js";
 import { withPart } from "./directory.js";
 import { BackupError, EncryptedFileError, isUnreadable, OtherHistoryError } from "./error.js";
 import { link } from "./files.js";
 import { copyIfRoom } from "./free-space.js";
 import { hashOf, type KeyHash } from "./key-hash.js";
-import { type Lineage, placeAmong, unlessRestarted } from "./lineage.js";
+import { judgeLineage, type Lineage } from "./lineage.js";
 import { OpenChain } from "./open-chain.js";
 import type { Pacer } from "./pacer.js";
 import { extendedState, ProofBuilder } from "./proof.js";
-import { type Finding, silent } from "./proof-check.js";
 import type { ProofKeys } from "./proof-keys.js";
 import { openLastReadable, type ReadableChain, type ReadableEnd } from "./readable-chain.js";
 import type { MemberJournal } from "./source-member.js";
+import { type Beginning, judgeBeginning, type NewHistoryPolicy } from "./succession.js";
 import { type Journal, timelineBefore, timelineSince } from "./timeline.js";
+import { verdict } from "./verdict.js";
 import { type BackupContent, writeChanges, writeFull } from "./write-backup.js";
-
-/**
- * What happens when the member continues none of a directory's histories: the backup is refused, begins a new history
- * if the directory has backups of the same cluster id, or begins one in any case. `unless-proven` is `allow` for a member
- * that may have been restored: keys from before a compaction are not enough to continue a history.
- */
-export type NewHistoryPolicy = "refuse" | "same-cluster" | "allow" | "unless-proven";
 
 /** A snapshot that the member's running process gave earlier. The file stays the caller's. */
 export interface SavedSnapshot {
@@ -43,7 +38,7 @@ export interface SavedSnapshot {
   readonly takenAt: Date;
 }
 
-export interface RunOptions extends Omit<Survey, "standing">, Partial<Pick<Survey, "standing">> {
+export interface RunOptions extends Omit<Survey, "standing"> {
   /** New files are written to this directory. */
   readonly directory: string;
   /** Messages name the place of the histories by this text. */
@@ -55,8 +50,6 @@ export interface RunOptions extends Omit<Survey, "standing">, Partial<Pick<Surve
   readonly newHistory: NewHistoryPolicy;
   /** Whether new files are encrypted as the history's last full backup is. */
   hasRecipientsOf(history: History): boolean;
-  /** What the caller has found out about histories, by their ids. */
-  readonly findings?: ReadonlyMap<string, Finding> | undefined;
   /** Whether the caller can go on from the end of a history that the member continues. Nothing is written then. */
   canResume?(candidate: Candidate): boolean;
   /** Whether a file is written although only the Raft index has advanced, so that the member's journal continues it. */
@@ -64,7 +57,7 @@ export interface RunOptions extends Omit<Survey, "standing">, Partial<Pick<Surve
   /** It is compared and stored in place of a new snapshot. The caller has the changes that follow it. */
   readonly saved?: SavedSnapshot | undefined;
   /** It is called before the first file of a new history gets its name. */
-  beforeNewHistory?(beginning: Pick<RunResult, "history" | "unproven">): Promise<void>;
+  beforeNewHistory?(beginning: Beginning): Promise<void>;
 }
 
 export interface RunResult {
@@ -78,10 +71,8 @@ export interface RunResult {
   readonly revision: number;
   /** Whether the backup began a history beside others. */
   readonly isNewHistory: boolean;
-  /** @internal Whether the member of a new history has older keys or revisions in common with the history that was backed up last. */
-  readonly isRelated?: boolean | undefined;
-  /** @internal The history that the member of a new one may belong to, but cannot prove. */
-  readonly unproven?: { readonly history: string; readonly isRelated: boolean } | undefined;
+  /** @internal */
+  readonly unproven?: Beginning["unproven"];
   /** Whether the member confirmed the hash of the backup's keys. If not, only the snapshot's checksum was verified. */
   readonly isCompared: boolean;
   /** Revisions of the new backup at which parts of the state are approximate. */
@@ -121,10 +112,10 @@ export class BackupRun {
   }
 
   async run(): Promise<ProvenResult> {
-    const { histories, candidates, member, findings } = this.#options;
-    const { clusterId } = member.source;
-    const latest = candidates.find(({ history }) => findings?.get(history.id)?.kind !== "contradicts")?.history;
-    if (candidates.length === 0 && histories.length > 0) this.#refuseOtherCluster(clusterId);
+    const { candidates } = this.#options;
+    const latest = candidates.find(isOpen)?.history;
+    // Without a candidate, the verdict needs no snapshot.
+    if (candidates.length === 0) this.#refuseUnlessMayBegin(undefined);
     try {
       const result = latest === undefined ? undefined : await this.#fromJournal(await this.#targetOf(latest));
       return (
@@ -184,11 +175,10 @@ export class BackupRun {
 
   /** Resolves with undefined when there is no saved snapshot, or it is damaged. */
   async #fromSaved(latest: History | undefined): Promise<ProvenResult | undefined> {
-    const { directory, saved, candidates, findings } = this.#options;
+    const { directory, saved, candidates } = this.#options;
     if (saved === undefined) return undefined;
-    const open = candidates.filter(({ history }) => findings?.get(history.id)?.kind !== "contradicts");
     const place = (earlier: Taken): Promise<ProvenResult> =>
-      open.every((candidate) => hasReached(earlier, candidate))
+      candidates.filter(isOpen).every((candidate) => hasReached(earlier, candidate))
         ? this.#place(earlier)
         : this.#withSnapshot(latest, (taken) => this.#place(taken, earlier));
     return withPart(directory, async (path) => {
@@ -256,40 +246,27 @@ export class BackupRun {
   /** Adds a snapshot to the history that it continues, or to a new one. The earlier one is used wherever it is late enough. */
   async #place(taken: Taken, earlier: Taken = taken): Promise<ProvenResult> {
     const takenFor = (candidate: Candidate): Taken => (hasReached(earlier, candidate) ? earlier : taken);
-    const { location, histories, standing, candidates, findings, newHistory, isFull } = this.#options;
-    const compare = async (candidate: Candidate): Promise<Lineage> => {
-      const known = findings?.get(candidate.history.id) ?? silent;
-      if (known.kind === "contradicts") return { kind: "differs", reason: known.reason };
-      const capture = takenFor(candidate);
-      const lineage = await lineageOf(capture, candidate, (await this.#targetOf(candidate.history)).readable, known);
-      return newHistory === "unless-proven" ? lineage : unlessRestarted(lineage, capture, candidate);
-    };
-    const placement = await placeAmong(
-      candidates,
-      compare,
-      (...pair) => standing !== undefined && supersedes(standing, ...pair),
-    );
-    if (placement.kind !== "new") {
-      const { history, header } = placement.candidate;
-      if (placement.kind === "behind") return unchanged(history, undefined);
-      if (this.#options.canResume?.(placement.candidate) === true) return unchanged(history, header?.proof);
-      return this.#continue(await this.#targetOf(history), takenFor(placement.candidate));
+    const { histories, candidates, newHistory, isFull } = this.#options;
+    const { first, best } = await tryInOrder(candidates, async (candidate) => {
+      const { known, history } = candidate;
+      if (known.kind === "contradicts") return verdict("differs", known.reason);
+      const facts = await compareWith(takenFor(candidate), candidate, (await this.#targetOf(history)).readable);
+      return judgeLineage(newHistory === "unless-proven" ? { ...facts, mayBeRestored: true } : facts);
+    });
+    if (best?.kind === "behind") return unchanged(best.candidate.history, undefined);
+    if (best?.kind === "continues") {
+      const { candidate } = best;
+      assert(isOpen(candidate), "a closed history gets no further file");
+      if (this.#options.canResume?.(candidate) === true) return unchanged(candidate.history, candidate.header?.proof);
+      return this.#continue(await this.#targetOf(candidate.history), takenFor(candidate));
     }
-    const first = placement.latest;
-    if (first?.kind === "differs" && newHistory === "refuse") {
-      throw new OtherHistoryError(`${location} has backups of another history: ${first.reason}; ${newHistoryAdvice}`);
-    }
+    this.#refuseUnlessMayBegin(first);
     const isNewHistory = histories.length > 0;
     const reason = first?.reason ?? (isNewHistory ? "the first of this cluster" : isFull ? "requested" : "the first");
-    const isRelated = first?.kind === "related" || first?.kind === "resembles";
-    const unproven = placement.unproven && {
-      history: placement.unproven.candidate.history.id,
-      isRelated: placement.unproven.isRelated,
-    };
+    const unproven = best && { history: best.candidate.history.id, isRelated: best.kind === "related" };
     const history = randomBytes(4).toString("hex");
     await this.#options.beforeNewHistory?.({ history, unproven });
-    const saved = await this.#saveFull(history, earlier, undefined);
-    return { ...saved, reason, isNewHistory, unproven, ...(isRelated && { isRelated }) };
+    return { ...(await this.#saveFull(history, earlier, undefined)), reason, isNewHistory, unproven };
   }
 
   async #continue(target: Target, taken: Taken): Promise<ProvenResult> {
@@ -364,14 +341,11 @@ export class BackupRun {
     return undefined;
   }
 
-  #refuseOtherCluster(ownId: bigint): void {
-    const { location, histories, newHistory } = this.#options;
-    if (newHistory === "allow" || newHistory === "unless-proven") return;
-    const others = [...new Set(histories.map(({ clusterId }) => clusterId?.toString(16)))].join(", ");
-    const own = ownId.toString(16);
-    throw new OtherHistoryError(
-      `${location} has backups of cluster ${others}, not of cluster ${own}; ${newHistoryAdvice}`,
-    );
+  #refuseUnlessMayBegin(first: Lineage | undefined): void {
+    const { location, histories, member, newHistory: policy } = this.#options;
+    const clusterIds = histories.map(({ clusterId }) => clusterId);
+    const { kind, reason } = judgeBeginning({ policy, clusterId: member.source.clusterId, clusterIds, first });
+    if (kind === "refuse") throw new OtherHistoryError(`${location} has backups of ${reason}; ${newHistoryAdvice}`);
   }
 }
 

@@ -5,9 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { survey } from "./candidates.js";
-import { setCurrentHistory, takeOver } from "./current/decide.js";
+import { markOf } from "./current/marks.js";
 import { setAside, writeOrigin } from "./current/objects.js";
-import { markOf, readStanding } from "./current/standing.js";
+import { readStanding } from "./current/standing.js";
+import { setCurrentHistory, takeOver } from "./current/write-record.js";
 import { Repository } from "./repository.js";
 
 const [original, copy] = ["aaaaaaaa", "bbbbbbbb"];
@@ -73,6 +74,6 @@ test("a last history that the store does not have rules nothing out", async () =
   expect(await candidatesOf({ lastHistory: "cccccccc", fate: "waits" })).toEqual([copy, original]);
 });
 
-test("a copy that is forced again finds the current history, which its new one has to name", async () => {
+test("a drill that is forced again finds the current history, which its new one has to name", async () => {
   expect(await candidatesOf({ lastHistory: copy, isForced: true, fate: "is set aside" })).toEqual([copy, original]);
 });

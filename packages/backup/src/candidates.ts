@@ -1,36 +1,78 @@
-/** The histories that a member may continue, with the proofs at their ends. */
+/** Decides which histories a writer compares its member with, and in what order. */
 
 import type { FileHeader, Position } from "@etcd-ts/api/backuppb";
 import type { CancelSignal } from "@etcd-ts/client";
 import { isLater, type NamedFile } from "./backup-file.js";
 import { type History, mayBeOfCluster } from "./catalogue.js";
 import { ancestryOf } from "./current/inferred.js";
-import { isSpare, lineOf, readStanding, type Standing } from "./current/standing.js";
-import { type EndFacts, isEmpty } from "./lineage.js";
+import { causeOf, isInLine, readStanding, type Standing } from "./current/standing.js";
+import { type EndFacts, isEmpty, type Lineage } from "./lineage.js";
+import { contradicts, type Finding, silent } from "./proof-check.js";
 import { type Repository, withStableListing } from "./repository.js";
 import type { SourceMember } from "./source-member.js";
+import { type Verdict, verdict } from "./verdict.js";
+import type { Writer } from "./writer.js";
 
 export interface Candidate extends EndFacts {
   readonly history: History;
   readonly header: FileHeader | undefined;
-  /** The header of the last full backup. Its sample is a fresh one. */
+  /** The header of the last full backup, whose sample of keys is a fresh one. */
   readonly fullHeader: FileHeader | undefined;
+  /** What is known without a snapshot. A history that is closed to the writer counts as contradicted. */
+  readonly known: Finding;
+  /** The ids of the histories that it descends from, if it is in the line of succession. */
+  readonly supersedes: readonly string[];
 }
 
 export interface Survey {
   readonly histories: readonly History[];
   readonly standing: Standing;
   readonly member: SourceMember;
-  /** The one that was backed up last comes first, but successors precede their predecessors, and those without keys come last. */
+  /** They are in the order in which the writer tries them. */
   readonly candidates: readonly Candidate[];
 }
 
-/** A member that backs itself up remembers the history that it has last written. A client does not. */
-interface Memory {
-  readonly member?: string | undefined;
-  readonly lastHistory?: string | undefined;
-  /** The last history is then that of the cluster before the forced start. */
-  readonly isForced?: boolean | undefined;
+/** What a writer knows of a history that has its cluster's id. */
+export interface CandidateFacts {
+  readonly id: string;
+  readonly isForced: boolean;
+  readonly isRepeated: boolean;
+  /** The member's last history descends from this one through a restore or a forced start. */
+  readonly isOriginalOfLast: boolean;
+  /** This one descends from the member's last history in that way. */
+  readonly isBranchOfLast: boolean;
+  readonly isInLine: boolean;
+  /** It was begun for lack of proof, and set aside because the cluster went on in the current history. */
+  readonly isDiscarded: boolean;
+}
+
+/** These rules come before any comparison, because a restored or forced cluster can have the same data as its original. */
+export function judgeCandidate(facts: CandidateFacts): Verdict<"closed" | "ignored" | "open"> {
+  if (facts.isForced) return verdict("closed", "the cluster was started with --force-new-cluster");
+  if (facts.isOriginalOfLast) return verdict("ignored", "it belongs to the original of the member's cluster");
+  // A branch that is in line may be the member's own: it may have joined the forced cluster before that had a history.
+  if (facts.isBranchOfLast && !facts.isInLine) return verdict("ignored", "it belongs to a drill");
+  if (facts.isDiscarded && facts.isRepeated) return verdict("closed", `history ${facts.id} was set aside`);
+  return verdict("open", "nothing rules it out");
+}
+
+export interface OrderFacts {
+  /** Another candidate descends from it, and is in the line of succession. */
+  readonly isSuperseded: boolean;
+  readonly isDiscarded: boolean;
+  /** Its origin is neither lost proof nor a fork, and it is not in the line of succession. */
+  readonly mayBeDrill: boolean;
+  /** It has revisions beyond both its own first backup and the current history. */
+  readonly hasOwnRevisions: boolean;
+  /** The member has written it last. A client, which remembers nothing, goes by the member id in the last file. */
+  readonly isOwn: boolean;
+}
+
+export function judgeOrder(facts: OrderFacts): Verdict<"early" | "late"> {
+  if (facts.isSuperseded) return verdict("late", "its successor comes first");
+  if (facts.isDiscarded) return verdict("late", "the cluster has gone on in another history");
+  if (facts.mayBeDrill && !facts.hasOwnRevisions && !facts.isOwn) return verdict("late", "it may fit the original too");
+  return verdict("early", "the history that was backed up last is the most likely one");
 }
 
 /** Comparing a member with a history may take a download of its last chain. */
@@ -38,81 +80,108 @@ const candidateCountMax = 8;
 /** A timer may have taken any number of backups of an idle cluster's state. */
 const headerCountMax = 16;
 
-/** The headers are read at once, because a continuous backup soon merges the last file of its history. */
+/** Lists the store, and reads the candidates' headers at once, because a continuous backup soon merges its last file away. */
 export function survey(
   repository: Repository,
   openMember: () => Promise<SourceMember>,
-  writer: Memory,
+  writer: Writer,
   signal: CancelSignal | undefined,
 ): Promise<Survey> {
   return withStableListing(repository, async () => {
-    // Listed before the member is asked, so that a member that is up to date has all that the store has.
+    // The store is listed before the member is asked, so that a member that is up to date has all that the listing shows.
     const standing = await readStanding(repository, signal);
-    const { histories } = standing;
+    const { histories, current } = standing;
     const member = await openMember();
-    const { clusterId } = member.source;
-    const related = histories.filter((history) => mayBeOfCluster(history, clusterId));
-    const last = writer.isForced === true ? undefined : related.find(({ id }) => id === writer.lastHistory);
-    const own = related.filter((history) => last === undefined || !isOfOtherCluster(standing, history, last));
-    const candidates: Candidate[] = [];
-    for (const history of own.reverse().filter((each, i) => i < candidateCountMax || each === standing.current)) {
-      const { files, newest } = history;
+    const related = histories.filter((history) => mayBeOfCluster(history, member.source.clusterId)).reverse();
+    const last = related.find(({ id }) => id === writer.lastHistory);
+    const found: Candidate[] = [];
+    for (const history of related) {
+      if (found.length >= candidateCountMax && history !== current) continue;
+      const { kind, reason } = judgeCandidate(candidateFacts(standing, history, last, writer));
+      if (kind === "ignored") continue;
+      const { id, files, newest } = history;
       const header = await firstHeader(repository, files.filter((file) => !isLater(newest, file)).reverse(), signal);
       const lastFull = files.filter(({ kind }) => kind !== "changes").slice(-2);
       const fullHeader = await firstHeader(repository, lastFull.reverse(), signal);
-      candidates.push({ history, header, fullHeader, position: header?.end ?? positionOf(newest) });
+      const known = kind === "closed" ? contradicts(reason) : silent;
+      const supersedes = isInLine(standing, id) ? [...ancestryOf(history, histories)].slice(1) : [];
+      found.push({ history, header, fullHeader, known, supersedes, position: header?.end ?? positionOf(newest) });
     }
-    const isOwn = ({ history, header }: Candidate): boolean =>
-      writer.member === undefined ? header?.memberId === member.source.memberId : history.id === writer.lastHistory;
-    const isLast = (candidate: Candidate): boolean =>
-      candidates.some((other) => supersedes(standing, other, candidate)) ||
-      isSpare(standing, candidate.history.id) ||
-      (mayFitOriginal(standing, candidate) && !isOwn(candidate));
-    const ordered = candidates.toSorted((left, right) => Number(isLast(left)) - Number(isLast(right)));
-    return { histories, standing, member, candidates: inOrderOfTrial(ordered) };
+    const late = found.filter((each) => judgeOrder(orderFacts(standing, each, found, writer, member)).kind === "late");
+    const candidates = inOrderOfTrial([...found.filter((each) => !late.includes(each)), ...late]);
+    return { histories, standing, member, candidates };
   });
 }
 
-/** Whether the first history comes from the second, and is current or about to be. */
-export function supersedes(standing: Standing, { history }: Candidate, { history: earlier }: Candidate): boolean {
-  return (
-    history !== earlier &&
-    lineOf(standing, history.id).length > 0 &&
-    ancestryOf(history, standing.histories).has(earlier.id)
-  );
+function candidateFacts(
+  standing: Standing,
+  history: History,
+  last: History | undefined,
+  writer: Writer,
+): CandidateFacts {
+  const { id } = history;
+  return {
+    ...{ id, isForced: writer.isForced === true, isRepeated: writer.isRepeated },
+    ...{ isInLine: isInLine(standing, id), isDiscarded: isDiscarded(standing, id) },
+    isOriginalOfLast: last !== undefined && isBranchOf(standing, last, history),
+    isBranchOfLast: last !== undefined && isBranchOf(standing, history, last),
+  };
 }
 
-/**
- * Whether a forced start or a restore separates a history from the member's last one. No data can show that while the copy and the
- * original have made the same changes. A copy's history that is current or about to be stays open, because it may be that of the
- * member's own cluster: a member that joins a forced cluster before its first backup continues the old history.
- */
-function isOfOtherCluster(standing: Standing, history: History, last: History): boolean {
-  if (isCopyOf(standing, last, history)) return true;
-  return isCopyOf(standing, history, last) && lineOf(standing, history.id).length === 0;
+function orderFacts(
+  standing: Standing,
+  { history: { id, files, newest }, header }: Candidate,
+  all: readonly Candidate[],
+  writer: Writer,
+  { source }: SourceMember,
+): OrderFacts {
+  return {
+    isSuperseded: all.some(({ supersedes }) => supersedes.includes(id)),
+    isDiscarded: isDiscarded(standing, id),
+    mayBeDrill: !["proof", "fork"].includes(causeOf(standing, id)) && !isInLine(standing, id),
+    hasOwnRevisions: newest.last > Math.max(files[0]?.last ?? 0, standing.current?.newest.last ?? 0),
+    isOwn: writer.member === undefined ? header?.memberId === source.memberId : id === writer.lastHistory,
+  };
+}
+
+function isDiscarded(standing: Standing, id: string): boolean {
+  return id !== standing.current?.id && standing.aside.has(id) && causeOf(standing, id) === "proof";
 }
 
 /** Whether a history descends from another through a forced start or a restore. */
-function isCopyOf({ histories, origins }: Standing, history: History, original: History): boolean {
-  const [ancestry, shared] = [ancestryOf(history, histories), ancestryOf(original, histories)];
-  const beganAsCopy = (id = ""): boolean => ["force", "restore"].includes(origins.get(id)?.cause ?? "");
-  return ancestry.has(original.id) && [...ancestry].some((id) => !shared.has(id) && beganAsCopy(id));
+function isBranchOf(standing: Standing, history: History, original: History): boolean {
+  const [ancestry, shared] = [ancestryOf(history, standing.histories), ancestryOf(original, standing.histories)];
+  const beginsBranch = (id: string): boolean => !shared.has(id) && ["force", "restore"].includes(causeOf(standing, id));
+  return ancestry.has(original.id) && [...ancestry].some(beginsBranch);
+}
+
+export function isOpen({ known }: Candidate): boolean {
+  return known.kind !== "contradicts";
+}
+
+type Trial = Lineage & { readonly candidate: Candidate };
+
+/** `best` is the candidate that the member belongs to, or else the first one that nothing contradicts. */
+export async function tryInOrder(
+  candidates: readonly Candidate[],
+  lineageOf: (candidate: Candidate) => Promise<Lineage>,
+): Promise<{ readonly first: Trial | undefined; readonly best: Trial | undefined }> {
+  let [first, best]: (Trial | undefined)[] = [];
+  for (const candidate of candidates) {
+    // While one history may be the member's, neither its predecessor nor a history without keys may take its place.
+    if (best !== undefined && (best.candidate.supersedes.includes(candidate.history.id) || isEmpty(candidate)))
+      continue;
+    const trial = { ...(await lineageOf(candidate)), candidate };
+    first ??= trial;
+    if (trial.kind === "continues" || trial.kind === "behind") return { first, best: trial };
+    if (trial.kind !== "differs") best ??= trial;
+  }
+  return { first, best };
 }
 
 /**
- * The history of a forced or restored copy fits the original cluster too, if the copy has written nothing or only the same, as when
- * a lease expires in both. One that has written beyond the current history keeps its place, because that history may fit the copy.
- */
-function mayFitOriginal(standing: Standing, { history }: Candidate): boolean {
-  const cause = standing.origins.get(history.id)?.cause;
-  const isCopy = cause !== undefined && cause !== "proof" && cause !== "fork";
-  const sharedRevisionMax = Math.max(history.files[0]?.last ?? 0, standing.current?.newest.last ?? 0);
-  return isCopy && lineOf(standing, history.id).length === 0 && history.newest.last <= sharedRevisionMax;
-}
-
-/**
- * A history without keys fits every cluster. It is left out once one with keys was backed up later, or it would hide for
- * good that a cluster has been emptied.
+ * A history without keys fits every cluster, so it comes last. If a history with keys was backed up after it, it is left out.
+ * Otherwise an emptied cluster would continue it, and nobody would notice the loss.
  */
 function inOrderOfTrial(latestFirst: readonly Candidate[]): readonly Candidate[] {
   const withKeys = latestFirst.filter((candidate) => !isEmpty(candidate));

@@ -1,7 +1,8 @@
 /** A member's journal shows what its leases and users were at the last backup. */
 
 import { expect, test } from "vitest";
-import { lineageOf } from "./compare.js";
+import { compareWith } from "./compare.js";
+import { judgeLineage } from "./lineage.js";
 import { Pacer } from "./pacer.js";
 import { silent } from "./proof-check.js";
 import { UnversionedState } from "./unversioned-state.js";
@@ -26,5 +27,6 @@ test.each([
   const journal = { id: 1n, memberId: 1n, start: position, changes: [] };
   const capture = { position, journal, snapshot: noKeys, state: stateWith(bucket, inMember) };
   const end = { position, backup: noKeys, fullCompactRevision: 0, state: stateWith(bucket, inBackup) };
-  expect(await lineageOf(capture, { position, history: { newest: full } }, end, silent)).toEqual(lineage);
+  const candidate = { position, history: { newest: full }, known: silent };
+  expect(judgeLineage(await compareWith(capture, candidate, end))).toMatchObject(lineage);
 });

@@ -6,11 +6,12 @@ import type { Candidate } from "./candidates.js";
 import { lastFileOf } from "./catalogue.js";
 import { type DigestKey, digesterOf, isUserOrRole, unkeyed } from "./digester.js";
 import { hashOf } from "./key-hash.js";
-import { checkPositions, isEmpty, type Lineage, lineageFrom } from "./lineage.js";
+import { checkPositions, isEmpty, type LineageFacts, mayHaveRestarted } from "./lineage.js";
 import type { OpenChain } from "./open-chain.js";
 import { extendedState, ProofBuilder, sum } from "./proof.js";
 import {
   checkState,
+  combined,
   confirms,
   contradicts,
   type Finding,
@@ -35,47 +36,43 @@ export interface Capture extends Moment {
 }
 
 const authUndone = contradicts("changes to users and roles have been undone");
-const nothingLeft = "no key of the last backup is left to recognize its history by";
-const otherRecipients = "the last backup has other recipients, so its digests cannot be compared";
-const noProof = "the last backup cannot be read, and has no digests to recognize its history by";
 
-/** `end` is undefined when nothing of the history can be read. `known` is what the caller has found out already. */
-export async function lineageOf(
+/** Gathers the facts for `judgeLineage`. `end` is undefined when nothing of the history can be read. */
+export async function compareWith(
   capture: Capture,
   candidate: Candidate,
   end: ReadableChain | undefined,
-  known: Finding,
-): Promise<Lineage> {
-  const { history, header, fullHeader, position } = candidate;
+): Promise<LineageFacts> {
+  const { history, header, position } = candidate;
   // If the last file is damaged, the file before it tells whether this process has been writing the history.
   const byPosition = checkPositions(capture, { position, header: header ?? end?.header });
-  if (byPosition.kind !== "silent") {
-    const isEarlier = capture.position.revision < position.revision || capture.position.index < position.index;
-    if (isEarlier && end !== undefined && (await isBehind(capture, end))) return { kind: "behind" };
-    return lineageFrom([byPosition], nothingLeft);
-  }
-  const byData = end === undefined ? silent : await compareData(capture, end);
-  const given = isEmpty(candidate) && header !== undefined ? confirms : known;
-  if (end !== undefined && !isLater(history.newest, lastFileOf(end.backup.chain))) {
-    return lineageFrom([byData, given], nothingLeft);
-  }
-  // What precedes the last file can refute the history. It does not show that the member has the history's end.
-  const findings = [byData.kind === "contradicts" ? byData : silent, given];
-  if (header?.proof === undefined) {
-    if (header?.keyedProof === undefined) return lineageFrom(findings, noProof);
-    const lineage = lineageFrom([...findings, await compareRevisions(capture, header.keyedProof)], otherRecipients);
-    return lineage.kind === "related" ? { kind: "resembles", reason: otherRecipients } : lineage;
-  }
-  findings.push(await compareProof(capture, header.proof));
-  if (fullHeader?.proof !== undefined && fullHeader.end?.index !== position.index) {
-    const byFull = await compareProof(capture, fullHeader.proof);
-    // Deletions may have emptied the sample that the changes files carry on.
-    const isDepleted = header.proof.sample.length < fullHeader.proof.sample.length / 2;
-    const isOfEnd = fullHeader.proof.revision === position.revision;
-    if (byFull.kind === "contradicts") findings.push(byFull);
-    else if (isDepleted && byFull.kind !== "silent") findings.push(isOfEnd ? byFull : suggests);
-  }
-  return lineageFrom(findings, nothingLeft);
+  const needsData = byPosition.kind === "silent";
+  const isEarlier = capture.position.revision < position.revision || capture.position.index < position.index;
+  const isWhole = end !== undefined && !isLater(history.newest, lastFileOf(end.backup.chain));
+  const findings = [isEmpty(candidate) && header !== undefined ? confirms : candidate.known];
+  const byChain = needsData && end !== undefined ? await compareData(capture, end) : silent;
+  // A chain that lacks the last file can rule the history out, but cannot show that the member has its end.
+  if (isWhole || byChain.kind === "contradicts") findings.unshift(byChain);
+  if (needsData && !isWhole) findings.push(...(await compareHeaders(capture, candidate)));
+  return {
+    ...{ byPosition, byData: combined(findings), mayBeRestored: mayHaveRestarted(capture, candidate) },
+    isBehind: !needsData && isEarlier && end !== undefined && (await isBehind(capture, end)),
+    comparable: isWhole || header?.proof ? "data" : header?.keyedProof ? "revisions" : "nothing",
+  };
+}
+
+/** Compares the proofs of the last file and of the last full backup. That needs no private key. */
+async function compareHeaders(capture: Capture, { header, fullHeader, position }: Candidate): Promise<Finding[]> {
+  if (header?.proof === undefined)
+    return header?.keyedProof ? [await compareRevisions(capture, header.keyedProof)] : [];
+  const byLast = await compareProof(capture, header.proof);
+  if (fullHeader?.proof === undefined || fullHeader.end?.index === position.index) return [byLast];
+  const byFull = await compareProof(capture, fullHeader.proof);
+  if (byFull.kind === "contradicts") return [byLast, byFull];
+  // Deletions may have emptied the sample that the changes files carry on. Only then does the older sample count in favor.
+  const isDepleted = header.proof.sample.length < fullHeader.proof.sample.length / 2;
+  if (!isDepleted || byFull.kind === "silent") return [byLast];
+  return [byLast, fullHeader.proof.revision === position.revision ? byFull : suggests];
 }
 
 /** The proof for a file that ends with this snapshot's state. */

@@ -1,8 +1,9 @@
 /** Applies retention.ts to a store. Only the history that is being backed up is touched, and those that a timer has left for it. */
 
+import { assert } from "@etcd-ts/api";
 import type { CancelSignal } from "@etcd-ts/client";
 import type { NamedFile } from "./backup-file.js";
-import { type History, mayBeOfCluster } from "./catalogue.js";
+import { filesOf, type History, mayBeOfCluster } from "./catalogue.js";
 import type { ObjectStore } from "./object-store.js";
 import { readRetention, writeRetention } from "./records.js";
 import type { Repository } from "./repository.js";
@@ -82,6 +83,8 @@ export async function removeExpired(
 ): Promise<number> {
   for (const { successor, files, fullCount } of expiriesOf(history, keptMs, Date.now())) {
     if ((await repository.damageOfFull(successor, signal)) !== undefined) continue;
+    const needed = new Set([successor, ...history.chains.slice(-1)].flatMap(filesOf));
+    assert(!files.some((file) => needed.has(file)), "the retention keeps the verified chain and the last one");
     for (const file of files) if ((await remove(file)) === false) return 0;
     // Afterwards, because a full store may take no object before it.
     const record = await readRetention(repository.store, history.id, signal);

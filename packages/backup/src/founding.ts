@@ -1,4 +1,4 @@
-/** The backup that a new cluster starts from. */
+/** Finds the backup that the founders of a new cluster restore. */
 
 import { createHash } from "node:crypto";
 import { type History, lastFileOf } from "./catalogue.js";
@@ -13,6 +13,7 @@ import { readText } from "./records.js";
 import { type Repository, successionNameOf } from "./repository.js";
 import { type FoundRestorePoint, findRestorePoint } from "./restoring.js";
 import { bumpAbove, bumpStep } from "./revision-bump.js";
+import { type Verdict, verdict } from "./verdict.js";
 
 export interface FoundingBackup {
   readonly point: FoundRestorePoint;
@@ -75,35 +76,65 @@ function lastIndexOf({ history: { newest }, revision }: FoundRestorePoint): numb
   return newest.last === revision ? newest.origin?.index : undefined;
 }
 
-/** Settings stay in place long after they were used. Following them again would drop all that has happened since. */
+/** What a founder knows of one successor of the history that its `--restore-*` flags choose. */
+export interface ChoiceFacts {
+  /** The history that a restore without these flags takes. */
+  readonly byDefault: "chosen" | "another" | "none";
+  /** The flags give a revision or a time. */
+  readonly isEarlierState: boolean;
+  /** The successor was restored from the very revision that they choose. */
+  readonly isSameRevision: boolean;
+  /** The chosen history was still backed up after the successor began. */
+  readonly hasGoneOn: boolean;
+  readonly isSameCluster: boolean;
+}
+
+/** Flags stay in place long after a restore. Following them again would drop all that has happened since. */
+export function judgeChoice(
+  facts: ChoiceFacts,
+): Verdict<"restore" | "name-revision" | "name-successor" | "remove-flags"> {
+  const { byDefault, isEarlierState, hasGoneOn } = facts;
+  if (!isEarlierState && byDefault === "chosen") return verdict("restore", "the flags change nothing");
+  if (isEarlierState && !facts.isSameRevision) return verdict("restore", "this revision has not been restored before");
+  if (hasGoneOn && facts.isSameCluster)
+    return verdict("restore", "the successor began for lack of proof, not by a restore");
+  if (hasGoneOn) return verdict("name-revision", "both histories have later revisions");
+  if (byDefault !== "another")
+    return verdict("name-successor", "a restore without the flags would not take the successor");
+  return verdict("remove-flags", "the flags are left over from an earlier restore");
+}
+
 async function refuseStaleChoice(
   { store }: Repository,
   standing: Standing,
   { history, revision }: FoundRestorePoint,
   choice: FoundingChoice,
 ): Promise<void> {
-  if ((choice.history ?? choice.revision ?? choice.time) === undefined) return;
+  const isEarlierState = (choice.revision ?? choice.time) !== undefined;
+  if (!isEarlierState && choice.history === undefined) return;
   const { histories, origins } = standing;
-  const chosen = defaultHistory(standing);
-  if ((choice.revision ?? choice.time) === undefined && chosen?.id === history.id) return;
+  const defaultId = defaultHistory(standing)?.id;
   for (const successor of histories.filter(({ predecessor }) => predecessor === history.id).reverse()) {
     const restored =
       (await readOrigin(store, origins.get(successor.id), undefined)).revision ??
       Number(await readText(store, successionNameOf(successor.id, history.id), undefined));
-    if ((choice.revision ?? choice.time) !== undefined && restored !== revision) continue;
+    const { kind } = judgeChoice({
+      byDefault: defaultId === undefined ? "none" : defaultId === history.id ? "chosen" : "another",
+      ...{
+        isEarlierState,
+        isSameRevision: restored === revision,
+        isSameCluster: successor.clusterId === history.clusterId,
+      },
+      hasGoneOn:
+        history.newest.last !== restored && !replaces({ ...successor, hasSucceeded: true }, history, histories),
+    });
+    if (kind === "restore") continue;
     const { last, takenAt } = successor.newest;
-    const hasGoneOn =
-      history.newest.last !== restored && !replaces({ ...successor, hasSucceeded: true }, history, histories);
-    // One leader began a history for lack of a proof, and the next one continued the old history. Nothing was restored.
-    if (hasGoneOn && successor.clusterId === history.clusterId) continue;
-    const latest =
-      chosen === undefined || chosen.id === history.id
-        ? `to restore the successor, set --restore-history=${successor.id} and remove --restore-revision and --restore-time`
-        : "to restore the latest backup, remove --restore-history, --restore-revision and --restore-time";
-    // Without the flags the start would be refused as well, since neither history is the default.
-    const advice = hasGoneOn
-      ? `history ${history.id} has gone on too; to restore its latest backup, add --restore-revision=${history.newest.last}`
-      : latest;
+    const advice = {
+      "name-revision": `history ${history.id} has gone on too; to restore its latest backup, add --restore-revision=${history.newest.last}`,
+      "name-successor": `to restore the successor, set --restore-history=${successor.id} and remove --restore-revision and --restore-time`,
+      "remove-flags": "to restore the latest backup, remove --restore-history, --restore-revision and --restore-time",
+    }[kind];
     throw new BackupError(
       `history ${history.id} was restored before, and history ${successor.id} has succeeded it, up to revision ${last} at ` +
         `${takenAt.toISOString()}; ${advice}; ` +

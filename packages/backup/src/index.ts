@@ -5,7 +5,6 @@
 
 export type { StatePart } from "@etcd-ts/store";
 export type { BackupFile, FileContent, FileOrigin } from "./backup-file.js";
-export type { NewHistoryPolicy } from "./backup-run.js";
 export { type Chain, chainsIn, type Gap, type History, historiesIn, lastRevision } from "./catalogue.js";
 export { ContinuousBackup } from "./continuous/continuous-backup.js";
 export type { ContinuousListener, ContinuousOptions } from "./continuous/options.js";
@@ -37,4 +36,5 @@ export {
   type RestorePoint,
 } from "./restoring.js";
 export type { BackupSource } from "./source-member.js";
+export type { NewHistoryPolicy } from "./succession.js";
 export { type BackupOptions, type BackupReport, CopyError, type TakenBackup, takeBackup } from "./take-backup.js";

@@ -1,7 +1,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { lineageOf, proofOfSnapshot } from "./compare.js";
-import { checkPositions, mayHaveRestarted, placeAmong, unlessRestarted } from "./lineage.js";
+import { tryInOrder } from "./candidates.js";
+import { compareWith, proofOfSnapshot } from "./compare.js";
+import { checkPositions, judgeLineage, mayHaveRestarted } from "./lineage.js";
 import { ProofBuilder } from "./proof.js";
 import { silent } from "./proof-check.js";
 import { ModelCluster } from "./testing/model.js";
@@ -42,8 +43,19 @@ async function backedUp(cluster, earlier, { kind, timeMs }) {
   const backup = { ...snapshot, chain: { full: newest, changes: [] } };
   const readable = { backup, state, position, header, fullCompactRevision: cluster.compactRevision };
   const fullHeader = isFull ? header : earlier.fullHeader;
-  return { history: { newest }, position, header, fullHeader, readable, truth: cluster.clone() };
+  return {
+    history: { newest },
+    position,
+    header,
+    fullHeader,
+    readable,
+    truth: cluster.clone(),
+    known: silent,
+    supersedes: [],
+  };
 }
+
+const lineageOf = async (...sources) => judgeLineage(await compareWith(...sources));
 
 const idsAt = (cluster, revision) => [...cluster.liveAt(revision).values()].map(({ id }) => id).sort();
 
@@ -85,19 +97,15 @@ test("a history is continued by the cluster that has its data, and by no other, 
         // Entries without revisions give the new log any length.
         clusters[at] = Object.assign(start?.clone() ?? new ModelCluster(), { index: 3 + pick });
       } else {
-        const placement = await placeAmong(histories, async (history) => {
-          const lineage = await lineageOf(
-            cluster.capture(),
-            history,
-            isReadable ? history.readable : undefined,
-            silent,
-          );
+        const { best } = await tryInOrder(histories, async (history) => {
+          const lineage = await lineageOf(cluster.capture(), history, isReadable ? history.readable : undefined);
           checkLineage(cluster, history, lineage);
           seen.set(`${lineage.kind} ${isReadable}`, true);
           return lineage;
         });
-        const others = histories.filter((history) => history !== placement.candidate);
-        histories = [await backedUp(cluster, placement.candidate, step), ...others];
+        const continued = best?.kind === "continues" ? best.candidate : undefined;
+        const others = histories.filter((history) => history !== continued);
+        histories = [await backedUp(cluster, continued, step), ...others];
         states.push(cluster.clone());
       }
     }
@@ -112,8 +120,8 @@ test("an encrypted history without a proof is not continued, however well the po
   const cluster = new ModelCluster();
   cluster.write("a", "1");
   const history = { ...(await backedUp(cluster, undefined, { timeMs: 0 })), header: undefined, fullHeader: undefined };
-  expect(await lineageOf(cluster.capture(), history, undefined, silent)).toMatchObject({ kind: "unknown" });
-  expect(await lineageOf(cluster.capture(), history, history.readable, silent)).toEqual({ kind: "continues" });
+  expect(await lineageOf(cluster.capture(), history, undefined)).toMatchObject({ kind: "unknown" });
+  expect(await lineageOf(cluster.capture(), history, history.readable)).toMatchObject({ kind: "continues" });
 });
 
 test.each([
@@ -148,7 +156,7 @@ test("a timer continues its history after a compaction that leaves only older ke
   const kindIn = async (term) => {
     const capture = cluster.capture();
     capture.position.term = term;
-    return unlessRestarted(await lineageOf(capture, history, undefined, silent), capture, history).kind;
+    return (await lineageOf(capture, history, undefined)).kind;
   };
   expect([await kindIn(2), await kindIn(3)]).toEqual(["continues", "related"]);
 });

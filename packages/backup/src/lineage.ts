@@ -1,26 +1,50 @@
 /**
- * Whether a member continues a history. Everything here is pure; compare.ts and continuous/takeover.ts gather the facts.
+ * Decides whether a member continues a history. Everything here is pure; compare.ts and continuous/takeover.ts gather the facts.
  *
- * A cluster keeps its id when it starts again empty or from an older snapshot, two clusters can have the same one, and nothing of
- * ours may be added to the replicated state. So ids and positions can only refute a history, and times are not used at all. What
- * confirms a history is data, or that its last file came from the member's running process or one that this has taken over from.
- * Data that only suggests the history is enough while nothing shows a restart, which every restore needs.
+ * A cluster keeps its id when it starts again empty or from an older snapshot, and a copy has the id of its original. Ids and
+ * positions can therefore rule a history out, but never confirm it. Only two things confirm it: the member has the history's data,
+ * or the member's own process wrote the history's last file.
  */
 
 import type { FileHeader, Position } from "@etcd-ts/api/backuppb";
-import { combined, confirms, contradicts, type Finding, silent } from "./proof-check.js";
+import { confirms, contradicts, type Finding, silent } from "./proof-check.js";
 import type { MemberJournal } from "./source-member.js";
+import { type Verdict, verdict } from "./verdict.js";
 
-export type Lineage =
-  | { readonly kind: "continues" }
-  /** The member has an earlier state of the history: the last backup was taken from another one. */
-  | { readonly kind: "behind" }
-  | { readonly kind: "differs"; readonly reason: string }
-  /**
-   * Nothing contradicts the history, and nothing confirms it. A `related` member has older keys in common with it. One that
-   * `resembles` it has the same revisions, but other recipients, so that no data can be compared.
-   */
-  | { readonly kind: "unknown" | "related" | "resembles"; readonly reason: string };
+/** A member that is `behind` has an earlier state of the history. A `related` one shares its past, but maybe not its end. */
+export type Lineage = Verdict<"continues" | "behind" | "differs" | "related" | "unknown">;
+
+export interface LineageFacts {
+  readonly byPosition: Finding;
+  /** The member has no quorum, and its keys are those of an earlier revision of the history. */
+  readonly isBehind: boolean;
+  readonly byData: Finding;
+  /** What the writer can compare of the history's end. With other recipients, that is only the revisions of some keys. */
+  readonly comparable: "data" | "revisions" | "nothing";
+  /** The term or the journal shows a restart, or the operator has given `--new-history`. */
+  readonly mayBeRestored: boolean;
+}
+
+const silentReasons: Readonly<Record<LineageFacts["comparable"], string>> = {
+  data: "no key of the last backup is left to recognize its history by",
+  revisions: "the last backup has other recipients, so its digests cannot be compared",
+  nothing: "the last backup cannot be read, and has no digests to recognize its history by",
+};
+const onlyOlderKeys =
+  "the end of the last backup is compacted and only older keys are left, as they would be after a restore";
+
+export function judgeLineage({ byPosition, isBehind, byData, comparable, mayBeRestored }: LineageFacts): Lineage {
+  if (isBehind) return verdict("behind", "the last backup was taken from a member that is further on");
+  if (byPosition.kind === "contradicts") return verdict("differs", byPosition.reason);
+  if (byPosition.kind === "confirms") return verdict("continues", "the member wrote the last file");
+  if (byData.kind === "contradicts") return verdict("differs", byData.reason);
+  if (byData.kind === "confirms") return verdict("continues", "the member has the data of the last file");
+  if (byData.kind === "silent") return verdict("unknown", silentReasons[comparable]);
+  if (comparable === "revisions") return verdict("related", silentReasons.revisions);
+  if (mayBeRestored) return verdict("related", onlyOlderKeys);
+  // Most backups from a timer follow a compaction. Without this row, each of them would begin a history.
+  return verdict("continues", "older keys are unchanged, and a restore would have needed a restart");
+}
 
 export interface MemberFacts {
   /** An index of 0 is not known. */
@@ -40,22 +64,19 @@ export interface EndFacts {
 /** Compares the positions alone, without reading the data. */
 export function checkPositions({ position, journal }: MemberFacts, { position: end, header }: EndFacts): Finding {
   if (position.revision < end.revision) return contradicts("the cluster's revisions have gone back");
-  // Each revision takes an entry.
+  // Each revision takes at least one Raft entry.
   if (end.index > 0 && position.index > 0 && position.index - end.index < position.revision - end.revision) {
     return contradicts("the Raft log has been reset");
   }
   if (position.term !== 0 && position.term < end.term) return contradicts("the Raft term has gone back");
   if (journal === undefined || header?.journalId === 0n) return silent;
-  // The id is drawn at random at each start, a process never goes back in its log, and an orderly stop hands on all of it.
+  // A journal's id is random for each process. A process never goes back in its log, and neither does an orderly restart.
   if ([journal.id, ...(journal.earlierIds ?? [])].some((id) => id === header?.journalId)) return confirms;
   const hasLostData = journal.memberId === header?.memberId && journal.openedIndex < end.index;
   return hasLostData ? contradicts("the member has started with less data than its last backup has") : silent;
 }
 
-/**
- * Whether the cluster may have been restarted, and so restored, since the history's last file. Most backups from a timer follow a
- * compaction, so they could not continue any history if that were always assumed.
- */
+/** Whether the cluster may have been restarted since the history's last file. */
 export function mayHaveRestarted({ position, journal }: MemberFacts, { position: end, header }: EndFacts): boolean {
   if (end.term === 0 || position.term !== end.term) return true;
   return journal !== undefined && journal.memberId === header?.memberId && journal.id !== header.journalId;
@@ -67,54 +88,7 @@ export function canFollow(earlier: Position, later: Position): boolean {
   return revisions >= 0 && later.index - earlier.index >= revisions;
 }
 
-/** Older keys are enough to continue a history, unless the cluster may have been restored. */
-export function unlessRestarted(lineage: Lineage, member: MemberFacts, end: EndFacts): Lineage {
-  return lineage.kind === "related" && !mayHaveRestarted(member, end) ? { kind: "continues" } : lineage;
-}
-
-const onlyOlderKeys =
-  "the end of the last backup is compacted and only older keys are left, as they would be after a restore";
-
-/** `silentReason` says why there may be nothing to compare. */
-export function lineageFrom(findings: readonly Finding[], silentReason: string): Lineage {
-  const finding = combined(findings);
-  if (finding.kind === "contradicts") return { kind: "differs", reason: finding.reason };
-  if (finding.kind === "suggests") return { kind: "related", reason: onlyOlderKeys };
-  return finding.kind === "confirms" ? { kind: "continues" } : { kind: "unknown", reason: silentReason };
-}
-
-export type Placement<Candidate> =
-  | { readonly kind: "continues" | "behind"; readonly candidate: Candidate }
-  /** `latest` is what stands against the history that was backed up last, if there is one. */
-  | {
-      readonly kind: "new";
-      readonly latest: Extract<Lineage, { readonly reason: string }> | undefined;
-      /** The first history that nothing contradicts. */
-      readonly unproven?: { readonly candidate: Candidate; readonly isRelated: boolean } | undefined;
-    };
-
-/** The first of the histories that the member belongs to. The one that was backed up last comes first. */
-export async function placeAmong<Candidate extends EndFacts>(
-  candidates: readonly Candidate[],
-  lineageOf: (candidate: Candidate) => Promise<Lineage>,
-  supersedes: (successor: Candidate, earlier: Candidate) => boolean = () => false,
-): Promise<Placement<Candidate>> {
-  const refusals: Extract<Lineage, { readonly reason: string }>[] = [];
-  let unproven: { readonly candidate: Candidate; readonly isRelated: boolean } | undefined;
-  for (const candidate of candidates) {
-    // Going back to a predecessor would make it look like another cluster that is still alive.
-    if (unproven !== undefined && supersedes(unproven.candidate, candidate)) continue;
-    // A history without keys fits every cluster, and must not take the place of a later one that may be the member's.
-    if (isEmpty(candidate) && refusals.some(({ kind }) => kind !== "differs")) continue;
-    const lineage = await lineageOf(candidate);
-    if (lineage.kind === "continues" || lineage.kind === "behind") return { kind: lineage.kind, candidate };
-    refusals.push(lineage);
-    if (lineage.kind !== "differs") unproven ??= { candidate, isRelated: lineage.kind !== "unknown" };
-  }
-  return { kind: "new", latest: refusals[0], unproven };
-}
-
-/** Whether the history has never had a key. Every cluster began like that, so no compaction can remove the evidence. */
+/** Whether the history has never had a key. Every cluster began like that, so such a history fits them all. */
 export function isEmpty({ position }: EndFacts): boolean {
   return position.revision <= 1;
 }

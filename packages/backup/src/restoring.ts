@@ -6,8 +6,9 @@ import { encodeLeaseRow, encodeRevisionKey, leaseRowKey, type StatePart, statePa
 import { isLater } from "./backup-file.js";
 import { type Chain, type History, lastFileOf, lastRevision } from "./catalogue.js";
 import { ancestryOf } from "./current/inferred.js";
+import { markOf } from "./current/marks.js";
 import { type Mark, readSignOfLife, type SignOfLife } from "./current/objects.js";
-import { chooseHistory, markOf, readStanding } from "./current/standing.js";
+import { chooseHistory, readStanding } from "./current/standing.js";
 import { BackupError, EncryptedFileError, isUnreadable } from "./error.js";
 import { candidatesText, type KnownMoment, momentAtTime, TooEarlyError } from "./moment-at-time.js";
 import { type BucketVisitor, OpenChain } from "./open-chain.js";

@@ -1,64 +1,84 @@
-/** Where a new history comes from. That decides whether it can become the current one by itself. */
+/** Decides whether a writer may begin a history, and records why it began. Only some causes let it become current by itself. */
 
+import { assert } from "@etcd-ts/api";
 import type { CancelSignal } from "@etcd-ts/client";
-import type { NewHistoryPolicy, RunResult } from "./backup-run.js";
-import { type Candidate, positionOf, type Survey } from "./candidates.js";
+import type { Survey } from "./candidates.js";
 import type { History } from "./catalogue.js";
-import { writeFirstRecord } from "./current/decide.js";
-import { type Mark, type Origin, type OriginName, writeOrigin } from "./current/objects.js";
-import { isSpare, lineOf, markOf } from "./current/standing.js";
-import { isEncrypted } from "./encoding.js";
+import { markOf } from "./current/marks.js";
+import { type Cause, maySucceed, type Origin, writeOrigin } from "./current/objects.js";
+import { isInLine, lineOf } from "./current/standing.js";
+import { writeFirstRecord } from "./current/write-record.js";
 import { BackupError } from "./error.js";
-import { canFollow } from "./lineage.js";
-import type { ObjectStore } from "./object-store.js";
-import { contradicts, type Finding } from "./proof-check.js";
+import type { Lineage } from "./lineage.js";
 import type { Repository } from "./repository.js";
 import type { MemberJournal } from "./source-member.js";
+import { type Verdict, verdict } from "./verdict.js";
+import type { Provenance, Writer } from "./writer.js";
 
-/** What a member that backs itself up knows of its cluster's past. */
-export interface Provenance {
-  /** The member's name and address, which `listBackups` reports as the writer. */
-  readonly member?: string | undefined;
-  /** The history that the cluster was founded from. The store may then have backups of that other cluster. */
-  readonly predecessor?: string | undefined;
-  /** The revision of `predecessor` that was restored. */
-  readonly predecessorRevision?: number | undefined;
-  /** The `mark` of the restore point. */
-  readonly predecessorMark?: Mark | undefined;
-  /** The history that the member has last backed this data directory up into. */
-  readonly lastHistory?: string | undefined;
-  /** The cluster was started with `--force-new-cluster`, and has not been backed up since. */
-  readonly isForced?: boolean | undefined;
+/**
+ * What happens when the member continues none of a directory's histories: the backup is refused, begins a new history
+ * if the directory has backups of the same cluster id, or begins one in any case. `unless-proven` is `allow` for a member
+ * that may have been restored: keys from before a compaction are not enough to continue a history.
+ */
+export type NewHistoryPolicy = "refuse" | "same-cluster" | "allow" | "unless-proven";
+
+export interface Beginning {
+  readonly history: string;
+  /** The history that the member may belong to, but cannot prove. */
+  readonly unproven?: { readonly history: string; readonly isRelated: boolean } | undefined;
 }
 
-export interface Writer extends Provenance {
-  /** It is false for a single backup by a client. */
-  readonly isRepeated: boolean;
-  /** The writer has left its history, because another cluster has written to it. */
-  readonly hasForked?: boolean | undefined;
+export interface BeginningFacts {
+  readonly policy: NewHistoryPolicy;
+  readonly clusterId: bigint;
+  /** The cluster id of each history in the store. */
+  readonly clusterIds: readonly (bigint | undefined)[];
+  /** The verdict on the first candidate. It is undefined if no history has the member's cluster id. */
+  readonly first: Lineage | undefined;
 }
 
-/** How far the clocks of members, and the times at which they apply an entry, may be apart. */
-const skewMsMax = 5000;
+/** Decides whether a member that continues no history may begin one. A refusal's reason says whose backups the store has. */
+export function judgeBeginning({ policy, clusterId, clusterIds, first }: BeginningFacts): Verdict<"begin" | "refuse"> {
+  const others = [...new Set(clusterIds.map((id) => id?.toString(16)))].join(", ");
+  if (clusterIds.length === 0) return verdict("begin", "the store is empty");
+  if (policy === "allow" || policy === "unless-proven") return verdict("begin", "a new history is expected");
+  if (first === undefined) return verdict("refuse", `cluster ${others}, not of cluster ${clusterId.toString(16)}`);
+  if (first.kind === "differs" && policy === "refuse") return verdict("refuse", `another history: ${first.reason}`);
+  return verdict("begin", "the store has backups of this cluster id");
+}
 
-/** A store that has the cluster's predecessor is not another cluster's. */
+/** A restored cluster may begin a history in the store that it was restored from, although it has a new id. */
 export function policyFor(
   { predecessor }: Provenance,
-  { histories }: Pick<Survey, "histories">,
+  found: Pick<Survey, "histories">,
   policy: NewHistoryPolicy,
 ): NewHistoryPolicy {
-  return histories.some(({ id }) => id === predecessor) ? "allow" : policy;
+  return found.histories.some(({ id }) => id === predecessor) ? "allow" : policy;
 }
 
-/** The histories that a writer must not continue, whatever its data proves. */
-export function closedHistories({ standing }: Survey, { isForced, isRepeated }: Writer): ReadonlyMap<string, Finding> {
-  const closed = new Map<string, Finding>();
-  for (const { id } of standing.histories) {
-    // A forced cluster may be a copy of one that still runs, and has the same id and the same data.
-    if (isForced === true) closed.set(id, contradicts("the cluster was started with --force-new-cluster"));
-    else if (isRepeated && isSpare(standing, id)) closed.set(id, contradicts(`history ${id} was set aside`));
-  }
-  return closed;
+export interface OriginFacts {
+  readonly hasForked: boolean;
+  /** What leads to a predecessor: a forced start, a history that nothing contradicts, or the note of a restore. */
+  readonly event: "force" | "proof" | "restore" | "none";
+  readonly isPredecessorInLine: boolean;
+  /** Since the record was written, a member with this cluster id has begun a history with the cause `other`. */
+  readonly wasEmptied: boolean;
+  /** Older keys, the member's own note or its journal speak for the history that nothing contradicts. */
+  readonly isProbable: boolean;
+  readonly isMember: boolean;
+}
+
+export function judgeOrigin({ event, ...facts }: OriginFacts): Verdict<Cause> {
+  if (facts.hasForked) return verdict("fork", "another cluster has written to the member's history");
+  // A member reports that its history is not current. Nobody may read what a timer prints, so there a restore has to refuse.
+  if (event === "none" && facts.isMember) return verdict("other", "the cluster was emptied, or is another one");
+  if (event === "none") return verdict("unknown", "a client cannot know where the cluster comes from");
+  if (!facts.isPredecessorInLine) return verdict("unknown", "the predecessor is not in the line of succession");
+  if (event === "force" && facts.wasEmptied) return verdict("unknown", "the cluster was emptied before it was forced");
+  if (event === "force") return verdict("force", "the cluster was started with --force-new-cluster");
+  if (event === "restore") return verdict("restore", "the cluster was restored from the predecessor");
+  if (facts.isProbable) return verdict("proof", "the cluster has probably gone on from the predecessor");
+  return verdict("unknown", "an emptied cluster may have overtaken its backups");
 }
 
 /** Another writer has begun a history of the cluster during this backup. The next attempt can continue it. */
@@ -79,88 +99,74 @@ export async function refuseSecondBeginning(
   if (other !== undefined) throw new SecondBeginningError(`another writer has begun history ${other.id} meanwhile`);
 }
 
-/** Call this before a run's file is stored. `found` is from before the run. */
+/** Call this before the first file of any backup is stored. `found` is from before that backup. */
 export async function recordOrigin(
   repository: Repository,
-  result: Pick<RunResult, "history" | "unproven">,
+  { history, unproven }: Beginning,
   found: Survey,
   writer: Writer,
   signal: CancelSignal | undefined,
 ): Promise<void> {
-  const { store } = repository;
-  const { history } = result;
+  const { predecessor: restored, predecessorRevision: revision, predecessorMark } = writer;
   await writeFirstRecord(repository, found.standing, signal);
   if (found.histories.some(({ id }) => id === history)) return;
+  // The only history needs no origin. Its files may later be copied into the store that has the predecessor.
   if (found.histories.length === 0) {
-    // The files may be copied to the store that has the predecessor.
-    const { predecessor, predecessorRevision } = writer;
-    if (predecessor !== undefined) await repository.recordSuccession(history, predecessor, signal, predecessorRevision);
+    if (restored !== undefined) await repository.recordSuccession(history, restored, signal, revision);
     return;
   }
-  await writeOrigin(store, history, await originOf(store, result, found, writer, signal), signal);
+  const { from, ...facts } = await originFacts(unproven, found, writer);
+  const { kind: cause } = judgeOrigin(facts);
+  const write = (predecessor?: string, origin?: Origin): Promise<void> =>
+    writeOrigin(repository.store, history, { cause, predecessor, ...origin }, signal);
+  // A restore is recorded even if it cannot become current, so that its revisions are never taken for the original's.
+  if (cause === "unknown" && facts.event === "restore") return write(restored, { revision });
+  if (!maySucceed(cause)) return write();
+  assert(from !== undefined, "a history that may become current has a predecessor in the line of succession");
+  if (cause === "proof") return write(from.id);
+  const now = await markOf(repository.store, from, signal);
+  if (cause === "force") return write(from.id, { mark: now });
+  // The cluster may have been restored from a copy of the store that has no sign of life.
+  return write(from.id, {
+    revision,
+    mark: { ...(predecessorMark ?? now), token: predecessorMark?.token || now.token },
+  });
 }
 
-async function originOf(
-  store: ObjectStore,
-  { unproven }: Pick<RunResult, "unproven">,
+/** `from` is the predecessor, if it is in the line of succession. */
+async function originFacts(
+  unproven: Beginning["unproven"],
   { standing, candidates, member }: Survey,
-  writer: Writer,
-  signal: CancelSignal | undefined,
-): Promise<Origin & Omit<OriginName, "name">> {
-  const { predecessor, predecessorRevision: revision, predecessorMark } = writer;
-  const unknown = { cause: "unknown", predecessor: undefined } as const;
-  if (writer.hasForked === true) return { ...unknown, cause: "fork" };
-  if (writer.isForced === true && candidates.length > 0) {
-    // A cluster that was emptied must not become current by being forced afterwards.
-    const last = candidates.find(({ history: { id } }) => lineOf(standing, id).length > 0)?.history;
-    const isStranger = ({ history: { id } }: Candidate): boolean =>
-      standing.origins.get(id)?.cause === "other" && standing.record?.known.includes(id) !== true;
-    if (last === undefined || candidates.some(isStranger)) return unknown;
-    return { cause: "force", predecessor: last.id, mark: await markOf(store, last, signal) };
-  }
-  const lost = candidates.find(({ history }) => history.id === unproven?.history);
-  if (lost !== undefined && lost.history.id !== predecessor) {
-    if (lineOf(standing, lost.history.id).length === 0) return unknown;
-    const journal = await member.journalAfter(0);
-    // That nothing contradicts the history is not enough: an emptied cluster can overtake its backups unseen.
-    const isProbable =
-      unproven?.isRelated === true ||
-      writer.lastHistory === lost.history.id ||
-      (journal !== undefined && isProbablePredecessor(lost.history, journal));
-    return isProbable ? { cause: "proof", predecessor: lost.history.id } : unknown;
-  }
-  // A member reports that its history is not current. Nobody may read what a timer prints, so a restore has to ask.
-  if (predecessor === undefined) return writer.member === undefined ? unknown : { ...unknown, cause: "other" };
-  const [restored] = lineOf(standing, predecessor);
-  if (restored === undefined) return { cause: "unknown", predecessor, revision };
-  const now = await markOf(store, restored, signal);
-  // A copy of the store has no token.
-  const mark = { ...(predecessorMark ?? now), token: predecessorMark?.token || now.token };
-  return { cause: "restore", predecessor, revision, mark };
+  { predecessor: restored, ...writer }: Writer,
+): Promise<OriginFacts & { readonly from: History | undefined }> {
+  const ids = candidates.map(({ history }) => history.id);
+  let [event, id]: [OriginFacts["event"], string | undefined] = [restored === undefined ? "none" : "restore", restored];
+  if (writer.isForced === true && ids.length > 0) [event, id] = ["force", ids.find((each) => isInLine(standing, each))];
+  else if (unproven !== undefined && unproven.history !== restored) [event, id] = ["proof", unproven.history];
+  const [from] = lineOf(standing, id);
+  const fitsJournal = event === "proof" && from !== undefined && hasPassed(from, await member.journalAfter(0));
+  return {
+    ...{ from, event, hasForked: writer.hasForked === true, isMember: writer.member !== undefined },
+    isPredecessorInLine: from !== undefined,
+    wasEmptied: ids.some(
+      (each) => standing.origins.get(each)?.cause === "other" && !standing.record?.known.includes(each),
+    ),
+    isProbable: unproven?.isRelated === true || writer.lastHistory === id || fitsJournal,
+  };
 }
 
-/** The history that a backup would have continued, had there been a proof. Undefined unless the backup has begun one. */
-export function interruptedBy(result: RunResult, { candidates: [latest] }: Survey): History | undefined {
-  if (!result.isNewHistory || latest === undefined) return undefined;
-  const isPossible = hasNoProof(latest) && canFollow(latest.position, positionOf(result.file));
-  return result.isRelated === true || isPossible ? latest.history : undefined;
-}
+/** How far the clocks of members, and the times at which they apply an entry, may be apart. */
+const skewMsMax = 5000;
 
-function hasNoProof({ header, history }: Candidate): boolean {
-  return header === undefined && isEncrypted(history.newest);
-}
-
-/**
- * Whether a history is probably the member's: its journal shows that it was at
- * the last file's position at that file's time. That is not enough to continue the history. It only lets the member's new
- * history become current.
- */
-function isProbablePredecessor({ newest }: History, { start, end, timestamps }: MemberJournal): boolean {
+/** Whether the member's journal shows that it was at the position of the history's last file at that file's time. */
+function hasPassed({ newest }: History, journal: MemberJournal | undefined): boolean {
+  if (journal === undefined) return false;
+  const { start, end, timestamps } = journal;
   const index = newest.origin?.index;
   const time = newest.takenAt.getTime();
   if (index === undefined || index < start.index || index > end.index) return false;
   if ((timestamps[0]?.timeMs ?? Number.POSITIVE_INFINITY) > time) return false;
-  // Each revision takes an entry.
+  // Each revision takes at least one Raft entry.
   const fits = (position: typeof start): boolean => {
     const [entries, revisions] = [position.index - index, position.revision - newest.last];
     return Math.min(0, entries) <= revisions && revisions <= Math.max(0, entries);

@@ -5,18 +5,19 @@ import { rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { CancelSignal, EtcdClient } from "@etcd-ts/client";
 import { type BackupFile, totalBytesOf } from "./backup-file.js";
-import { BackupRun, type NewHistoryPolicy, type RunOptions, type RunResult } from "./backup-run.js";
-import { type Survey, survey } from "./candidates.js";
+import { BackupRun, type RunResult } from "./backup-run.js";
+import { positionOf, type Survey, survey } from "./candidates.js";
 import { type History, mayBeOfCluster } from "./catalogue.js";
 import { copyNewFiles } from "./copy.js";
-import { writeFirstRecord } from "./current/decide.js";
 import { HistoryKeeper } from "./current/keeper.js";
 import { confirmedRevision, writerText } from "./current/presence.js";
+import { writeFirstRecord } from "./current/write-record.js";
 import { filesIn, prepareDirectory } from "./directory.js";
 import { DirectoryStore } from "./directory-store.js";
 import { isEncrypted } from "./encoding.js";
 import { BackupError } from "./error.js";
 import { removeExpired, removeExpiredBefore, settleRetention } from "./expire.js";
+import { canFollow } from "./lineage.js";
 import { mayHaveWriterWithOtherKey } from "./other-keys.js";
 import { Pacer } from "./pacer.js";
 import type { ReceiveOptions } from "./receive-snapshot.js";
@@ -25,15 +26,13 @@ import { type Backups, Repository } from "./repository.js";
 import { hasOverdueFiles } from "./retention.js";
 import { type BackupSource, SourceMember } from "./source-member.js";
 import {
-  closedHistories,
-  interruptedBy,
-  type Provenance,
+  type NewHistoryPolicy,
   policyFor,
   recordOrigin,
   refuseSecondBeginning,
   SecondBeginningError,
-  type Writer,
 } from "./succession.js";
+import type { Provenance } from "./writer.js";
 
 export interface BackupOptions extends Provenance, Pick<ReceiveOptions, "onProgress" | "signal"> {
   /** A full one in any case. */
@@ -114,13 +113,14 @@ async function take(
 ): Promise<TakenBackup> {
   const { signal, onProgress, fullIntervalMs, copyCommand = "", copyTimeoutMs } = options;
   const { isFull = false, timeoutMs = timeoutMsDefault } = options;
-  if (copyCommand !== "" && plainDirectory === undefined)
-    throw new BackupError("a copy command needs a directory of plain backups");
+  const isPlain = plainDirectory !== undefined;
+  if (copyCommand !== "" && !isPlain) throw new BackupError("a copy command needs a directory of plain backups");
   const { store, proofKeys } = repository;
+  const writer = { ...options, isRepeated: options.member !== undefined };
   const found = await survey(
     repository,
     () => SourceMember.open(client, { signal, onProgress, timeoutMs }),
-    options,
+    writer,
     signal,
   );
   const { histories, member } = found;
@@ -129,25 +129,27 @@ async function take(
   await prepareDirectory(directory);
   const hasRecipientsOf = (history: History): boolean => repository.hasRecipientsOf(history);
   const newHistory = policyFor(options, found, options.newHistory ?? "same-cluster");
-  const writer = { ...options, isRepeated: options.member !== undefined };
-  const findings = closedHistories(found, writer);
-  const run = { ...found, directory, location: store.location, isFull, fullIntervalMs, newHistory, hasRecipientsOf };
-  const write = plainDirectory === undefined ? writeAndUpload : writeInPlace;
-  const result = await write(repository, { ...run, proofKeys, findings, pacer: new Pacer(signal) }, writer, signal);
+  const { proof: _, ...written } = await new BackupRun({
+    ...{ ...found, directory, location: store.location, isFull, fullIntervalMs, newHistory, hasRecipientsOf },
+    ...{ proofKeys, pacer: new Pacer(signal) },
+    // In a plain directory, a file counts as soon as it has its name, so the origin is recorded during the run.
+    ...(isPlain && { beforeNewHistory: (beginning) => recordOrigin(repository, beginning, found, writer, signal) }),
+  }).run();
+  if (isPlain && !written.isNewHistory) await writeFirstRecord(repository, found.standing, signal);
+  const prepare = async (): Promise<void> => {
+    if (!histories.some(({ id }) => id === written.history)) await refuseSecondBeginning(repository, found, signal);
+    await recordOrigin(repository, written, found, writer, signal);
+  };
+  const result = isPlain ? written : await uploadResult(repository, written, histories, signal, prepare);
   await options.onStored?.(result.history);
   // A continuous backup of the history then compares the new file with its member before it goes on.
   if (result.file !== undefined && (await writerOf(store, result.history, signal)) !== undefined) {
     await claimHistory(store, result.history, signal);
   }
   const { keptMs, removed } = await applyRetention(repository, result, found, options);
-  const verdict = await new HistoryKeeper(repository, {
-    ...{
-      history: result.history,
-      writer: writerText(options.member, member.source),
-      isRepeated: writer.isRepeated,
-      signal,
-    },
-    isFirst: histories.length === 0,
+  const status = await new HistoryKeeper(repository, {
+    ...{ history: result.history, writer: writerText(options.member, member.source), signal },
+    ...{ isRepeated: writer.isRepeated, isFirst: histories.length === 0 },
     confirm: async () =>
       member.source.isCurrent || member.source.isLearner ? confirmedRevision(client, { signal, timeoutMs }) : undefined,
   }).settle();
@@ -156,7 +158,7 @@ async function take(
   const backup = {
     ...{ ...result, source: member.source, totalBytes, removed },
     isRetentionUnknown: keptMs === undefined,
-    isDefaultHistory: verdict === "current",
+    isDefaultHistory: status === "current",
   };
   if (copyCommand === "") return backup;
   const copying = { command: copyCommand, timeoutMs, copyTimeoutMs, signal };
@@ -164,34 +166,6 @@ async function take(
     throw new CopyError(backup, error);
   });
   return backup;
-}
-
-/** A file counts as soon as it has its name, so a new history's origin is recorded during the run. */
-async function writeInPlace(
-  repository: Repository,
-  run: RunOptions & Survey,
-  writer: Writer,
-  signal: CancelSignal | undefined,
-): Promise<RunResult> {
-  const { proof: _, ...written } = await new BackupRun({
-    ...run,
-    beforeNewHistory: (beginning) => recordOrigin(repository, beginning, run, writer, signal),
-  }).run();
-  if (!written.isNewHistory) await writeFirstRecord(repository, run.standing, signal);
-  return written;
-}
-
-async function writeAndUpload(
-  repository: Repository,
-  run: RunOptions & Survey,
-  writer: Writer,
-  signal: CancelSignal | undefined,
-): Promise<RunResult> {
-  const { proof: _, ...written } = await new BackupRun(run).run();
-  return uploadResult(repository, written, run.histories, signal, async () => {
-    if (!run.histories.some(({ id }) => id === written.history)) await refuseSecondBeginning(repository, run, signal);
-    await recordOrigin(repository, written, run, writer, signal);
-  });
 }
 
 /** `keptMs` is undefined when no retention is known. */
@@ -219,6 +193,18 @@ async function applyRetention(
     return { keptMs, removed: 0 };
   const removed = await removeExpired(repository, history, keptMs ?? 0, signal);
   return { keptMs, removed: removed + (await removeExpiredBefore(repository, history, after, keptMs ?? 0, signal)) };
+}
+
+/** The history that a backup would have continued, had there been a proof. Undefined unless the backup has begun one. */
+function interruptedBy(
+  { isNewHistory, unproven, file }: RunResult,
+  { candidates: [latest] }: Survey,
+): History | undefined {
+  if (!isNewHistory || latest === undefined) return undefined;
+  const { history, header, position } = latest;
+  const isRelated = unproven?.history === history.id && unproven.isRelated;
+  const hasNoProof = header === undefined && isEncrypted(history.newest);
+  return isRelated || (hasNoProof && canFollow(position, positionOf(file))) ? history : undefined;
 }
 
 /** Recipients are never taken from the store, because whoever can write to it could add one. */

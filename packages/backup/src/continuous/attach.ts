@@ -2,25 +2,19 @@
 
 import type { Position, Proof } from "@etcd-ts/api/backuppb";
 import type { EtcdClient } from "@etcd-ts/client";
-import { BackupRun, type NewHistoryPolicy, type ProvenResult, type RunOptions } from "../backup-run.js";
-import { type Candidate, positionOf, type Survey, survey } from "../candidates.js";
+import { BackupRun, type ProvenResult, type RunOptions } from "../backup-run.js";
+import { type Candidate, isOpen, positionOf, type Survey, survey } from "../candidates.js";
 import type { History } from "../catalogue.js";
-import { writeFirstRecord } from "../current/decide.js";
+import { writeFirstRecord } from "../current/write-record.js";
 import { BackupError } from "../error.js";
 import { canFollow } from "../lineage.js";
 import type { Pacer } from "../pacer.js";
 import { contradicts, type Finding } from "../proof-check.js";
 import type { Repository } from "../repository.js";
 import { type MemberJournal, SourceMember } from "../source-member.js";
-import {
-  closedHistories,
-  DeposedError,
-  policyFor,
-  recordOrigin,
-  refuseSecondBeginning,
-  type Writer,
-} from "../succession.js";
+import { DeposedError, type NewHistoryPolicy, policyFor, recordOrigin, refuseSecondBeginning } from "../succession.js";
 import { refuseClearText, uploadResult } from "../take-backup.js";
+import type { Writer } from "../writer.js";
 import { type ChangeSource, journalSource, PolledSource } from "./change-source.js";
 import { bufferDefault, type ContinuousOptions, defaults } from "./options.js";
 import { OtherWriters } from "./other-writers.js";
@@ -215,7 +209,10 @@ export class Attacher {
     journal: MemberJournal | undefined,
     fullReason: string | undefined,
   ): Promise<ProvenResult> {
-    const findings = new Map([...closedHistories(found, this.#writer), ...this.#abandoned]);
+    const candidates = found.candidates.map((each) => ({
+      ...each,
+      known: this.#abandoned.get(each.history.id) ?? each.known,
+    }));
     // A member may have compacted what follows the history. The saved snapshot then has the oldest state that is left.
     const canResume = ({ history, header, position }: Candidate, savedRevision: number): boolean =>
       fullReason === undefined &&
@@ -226,9 +223,9 @@ export class Attacher {
       journal.start.index <= position.index &&
       isRestorable(history);
     if (journal === undefined) await this.#standby.close();
-    for (const candidate of found.candidates) {
+    for (const candidate of candidates.filter(isOpen)) {
       const { history, header, position } = candidate;
-      if (journal === undefined || findings.has(history.id)) continue;
+      if (journal === undefined) break;
       const witness = {
         member: found.member,
         position: journal.end,
@@ -237,7 +234,7 @@ export class Attacher {
       };
       const since = { index: 0, revision: position.revision - replayedCountMax };
       const { finding, isConclusive } = await replay(witness, position, header, since, this.#pacer);
-      findings.set(history.id, finding);
+      candidate.known = finding;
       if (finding.kind === "contradicts") continue;
       if (!isConclusive || !canResume(candidate, this.#snapshot.isStarted ? Number.POSITIVE_INFINITY : 0)) break;
       const nothing = { file: undefined, reason: undefined, isNewHistory: false, isCompared: true, uncertainties: [] };
@@ -246,7 +243,7 @@ export class Attacher {
     const saved = await this.#snapshot.of(journal?.id);
     const result = await new BackupRun({
       ...(await this.#runOptions(found)),
-      ...{ findings, saved, isFull: fullReason !== undefined },
+      ...{ candidates, saved, isFull: fullReason !== undefined },
       canResume: (candidate) => canResume(candidate, saved?.revision ?? 0),
     }).run();
     await this.#repository.clearDownloads();

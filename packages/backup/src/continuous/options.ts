@@ -1,10 +1,10 @@
 /** The settings of a continuous backup, and what it reports. */
 
 import type { BackupFile } from "../backup-file.js";
-import type { NewHistoryPolicy } from "../backup-run.js";
 import type { Obstacle } from "../current/presence.js";
 import type { RestoreSettings } from "../current/restore-settings.js";
-import type { Provenance } from "../succession.js";
+import type { NewHistoryPolicy } from "../succession.js";
+import type { Provenance } from "../writer.js";
 
 export interface ContinuousListener {
   /** Shipping begins or resumes in a history, which is new beside others if there is a reason. */

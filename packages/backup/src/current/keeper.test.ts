@@ -3,10 +3,11 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { MissingObjectError } from "../object-store.js";
 import { Repository } from "../repository.js";
-import { setCurrentHistory } from "./decide.js";
 import { HistoryKeeper, lifeIntervalMs } from "./keeper.js";
+import { markOf } from "./marks.js";
 import { writeOrigin } from "./objects.js";
-import { chooseHistory, markOf, readStanding } from "./standing.js";
+import { chooseHistory, readStanding } from "./standing.js";
+import { setCurrentHistory } from "./write-record.js";
 
 const [a, b, c] = ["aaaaaaaa", "bbbbbbbb", "cccccccc"];
 let objects;

@@ -1,34 +1,39 @@
-/** What the writer of a history does beside its backups: it shows life, watches its predecessors, and sets successors aside. */
+/**
+ * What the writer of a history does beside its backups. It stores signs of life, and reviews the store: the writer of the current
+ * history sets newcomers aside, and the writer of a successor takes over when its predecessors have fallen silent.
+ */
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { assert } from "@etcd-ts/api";
 import type { CancelSignal } from "@etcd-ts/client";
 import type { History } from "../catalogue.js";
 import { throwIfAborted } from "../checksum.js";
 import { writerOf } from "../records.js";
 import type { Repository } from "../repository.js";
-import { takeOver, writeFirstRecord } from "./decide.js";
-import { type CurrentRecord, readSignOfLife, setAside, showLife } from "./objects.js";
+import { type Verdict, verdict } from "../verdict.js";
+import { hasShownLife, marksOf } from "./marks.js";
+import { type HistoryMark, readSignOfLife, setAside, showLife } from "./objects.js";
 import {
-  beganAsCopy,
+  causeOf,
   defaultHistory,
-  hasShownLife,
-  isNewcomer,
+  isInLine,
+  isRestoredOrForced,
   lineOf,
-  markOf,
   readStanding,
   type Standing,
 } from "./standing.js";
+import { takeOver, writeFirstRecord } from "./write-record.js";
 
 /**
- * What a restore does with the writer's history. It takes one that is `current`. It refuses while the history is `waiting` to
- * take over, and while the choice is `undecided` in a way that only the operator can end.
+ * A restore takes the writer's history if it is `current`, and another one if it is `not-current`. It refuses while the history is
+ * `waiting` to take over, and while the choice is `undecided` until the operator makes it.
  */
-export type Verdict = "current" | "waiting" | "undecided" | "not-current";
+export type Status = "current" | "waiting" | "undecided" | "not-current";
 
 export interface KeeperOptions {
   readonly history: string;
   readonly writer: string;
-  /** It is false for a single backup. */
+  /** The writer goes on backing up, as a member or `--follow` does. It is false for a single backup. */
   readonly isRepeated: boolean;
   /** Whether the writer has begun the history in an empty store. */
   readonly isFirst?: boolean | undefined;
@@ -41,18 +46,88 @@ export interface KeeperOptions {
 export const lifeIntervalMs = 2000;
 /** A predecessor that is silent for so long counts as dead. It outlasts an election and a request that has to be repeated. */
 export const silenceMs = 20_000;
-/** A leader ships for up to five seconds after it has stepped down. */
+/** A leader ships for up to five seconds after it has stepped down, so its successor tolerates life for this long. */
 const handoverMs = 8000;
 const reviewIntervalMs = 10_000;
 /** Listings of a large store take at most this share of the time. */
 const reviewShareMax = 0.1;
+
+export interface ReviewFacts {
+  readonly record: "none" | "damaged" | "intact";
+  /** The writer has begun its history in an empty store. */
+  readonly isFirst: boolean;
+  readonly isOnlyHistory: boolean;
+  readonly isCurrent: boolean;
+  readonly isNewcomer: boolean;
+  readonly isInLine: boolean;
+}
+
+/** Decides what a writer does after it has listed the store. */
+export function judgeReview(facts: ReviewFacts): Verdict<"claim" | "infer" | "set-aside" | "watch" | "nothing"> {
+  const { record, isOnlyHistory } = facts;
+  if (record === "none" && facts.isFirst) return verdict("claim", "it is the store's first history");
+  if (record === "none") return verdict("infer", "release 1.0.0 or a copy command has filled the store");
+  if (isOnlyHistory && record === "damaged") return verdict("claim", "the record is damaged");
+  if (isOnlyHistory && facts.isNewcomer) return verdict("claim", "the record is left over from deleted backups");
+  if (facts.isCurrent) return verdict("set-aside", "the current history is alive");
+  if (facts.isInLine) return verdict("watch", "it may succeed the current history");
+  return verdict("nothing", "only the operator can make it current");
+}
+
+/** What the writer of the current history knows of a history that the record does not list and nobody has set aside. */
+export interface RivalFacts {
+  readonly isRestoredOrForced: boolean;
+  readonly isNewcomer: boolean;
+  readonly isFork: boolean;
+  /** It has the writer's cluster id and no origin, so a leader of release 1.0.0 may have begun it. */
+  readonly mayBeOfLeader: boolean;
+  readonly isWriterRepeated: boolean;
+}
+
+export function judgeRival(facts: RivalFacts): Verdict<"set-aside" | "leave"> {
+  // A sign of life may have settled it already. A copy of the store can miss that overwrite, but not a new object.
+  if (facts.isRestoredOrForced) return verdict("set-aside", "the original is alive");
+  if (!facts.isNewcomer) return verdict("leave", "it is settled");
+  if (facts.isFork) return verdict("leave", "nothing shows which of the two clusters is the original");
+  if (facts.mayBeOfLeader && !facts.isWriterRepeated)
+    return verdict("leave", "it may be the cluster's continuous backup");
+  return verdict("set-aside", "the current history has outlived its beginning");
+}
+
+/** What the writer of a successor has seen of its predecessors. */
+export interface WatchFacts {
+  /** One of them has shown life since the last review. */
+  readonly isAlive: boolean;
+  /** A sign of life has changed. A leader that has stepped down still ships files, but stores no more signs of life. */
+  readonly hasNewToken: boolean;
+  /** How long after this writer's start that life was shown. */
+  readonly aliveAfterMs: number;
+  readonly silentMs: number;
+  readonly hasLostProof: boolean;
+  readonly isRepeated: boolean;
+  /** A history outside the line of succession is undecided too. */
+  readonly hasRival: boolean;
+  /** The writer is a single backup that has lost the proof, and only single backups of its cluster wrote the predecessors. */
+  readonly isSameTimer: boolean;
+}
+
+export function judgeWatch(facts: WatchFacts): Verdict<"give-way" | "wait" | "take-over"> {
+  const { isAlive } = facts;
+  if (isAlive && !facts.hasLostProof) return verdict("give-way", "the original is alive");
+  if (isAlive && facts.hasNewToken && !facts.isRepeated) return verdict("give-way", "another writer is alive");
+  if (isAlive && facts.aliveAfterMs >= handoverMs) return verdict("give-way", "it is too late for a change of leader");
+  if (facts.hasRival) return verdict("wait", "only the operator can choose between two successors");
+  if (facts.isSameTimer) return verdict("take-over", "there is no other writer to wait for");
+  if (facts.silentMs >= silenceMs) return verdict("take-over", "the predecessors are silent");
+  return verdict("wait", "a predecessor may be alive");
+}
 
 export class HistoryKeeper {
   readonly #repository: Repository;
   readonly #options: KeeperOptions;
   readonly #startedAt = performance.now();
   /** The predecessors as they were last seen, the current one first. */
-  #marks: CurrentRecord["replaced"] = [];
+  #marks: readonly HistoryMark[] = [];
   /** When the review that read the marks began. A file that the next one finds may be this old. */
   #markedAt = this.#startedAt;
   #silentMs = 0;
@@ -86,28 +161,28 @@ export class HistoryKeeper {
       return true;
     } finally {
       this.#shownAt = isShown ? performance.now() : Number.NEGATIVE_INFINITY;
-      // What keeps this writer from the store may silence its predecessor too.
+      // Whatever keeps this writer from the store may keep its predecessor from it too, so the silence counts from 0 again.
       if (!isShown) this.#watchedAt = undefined;
     }
   }
 
   /** Lists the store and does what is due. One call at a time. */
-  async review(): Promise<Verdict> {
+  async review(): Promise<Status> {
     const { history, signal } = this.#options;
     const startedAt = performance.now();
     try {
       let standing = await readStanding(this.#repository, signal);
       const pauseMs = Math.max(reviewIntervalMs, (performance.now() - startedAt) / reviewShareMax);
       if (await this.#act(standing, startedAt)) standing = await readStanding(this.#repository, signal);
-      const verdict = verdictOn(standing, history);
-      if (verdict !== "waiting") this.#watchedAt = undefined;
-      // A timer's history is ahead of the leader's only until the next shipment, so one more review follows at once.
+      const status = statusOf(standing, history);
+      if (status !== "waiting") this.#watchedAt = undefined;
+      // A single backup into another history is ahead only until the leader's next shipment, so look once more at once.
       const isOvertaken = standing.current?.id === history && standing.ahead.length > 0;
-      const isUrgent = verdict === "waiting" || (isOvertaken && !this.#wasOvertaken);
+      const isUrgent = status === "waiting" || (isOvertaken && !this.#wasOvertaken);
       this.#wasOvertaken = isOvertaken;
       // The pause is limited, because the listing may have been slow only for an outage.
       this.#reviewAt = startedAt + (isUrgent ? 0 : Math.min(pauseMs, 6 * reviewIntervalMs));
-      return verdict;
+      return status;
     } catch (error) {
       this.#watchedAt = undefined;
       throw error;
@@ -118,49 +193,57 @@ export class HistoryKeeper {
    * Finishes a single backup. It writes a sign of life and reviews the store, until the history no longer waits or the
    * write fails.
    */
-  async settle(): Promise<Verdict> {
+  async settle(): Promise<Status> {
     for (;;) {
       // The backup is stored, and must not fail because the store lets nobody overwrite an object.
       const isShown = await this.showLife().catch(() => false);
       throwIfAborted(this.#options.signal);
-      const verdict = await this.review();
-      if (verdict !== "waiting" || !isShown) return verdict;
+      const status = await this.review();
+      if (status !== "waiting" || !isShown) return status;
       await sleep(lifeIntervalMs);
     }
   }
 
-  /** Returns whether it has changed the standing. */
+  /** Returns whether it has written anything that changes the standing. */
   async #act(standing: Standing, listedAt: number): Promise<boolean> {
-    const { history: id, signal } = this.#options;
-    const { histories, records, record, current } = standing;
+    const { history: id, isFirst = false, signal } = this.#options;
+    const { histories, records, record, current, newcomers } = standing;
     const own = histories.find((history) => history.id === id);
     if (own === undefined) return false;
-    if (records.length === 0 && this.#options.isFirst === true) {
-      // Another writer may have begun a history at the same time. The record leaves it out, so it is undecided.
+    const { kind } = judgeReview({
+      record: records.length === 0 ? "none" : record === undefined ? "damaged" : "intact",
+      ...{ isFirst, isOnlyHistory: histories.length === 1 },
+      ...{ isCurrent: own === current, isNewcomer: newcomers.includes(own), isInLine: isInLine(standing, id) },
+    });
+    if (kind === "nothing") return false;
+    if (kind === "set-aside") return this.#setRivalsAside(standing);
+    if (kind === "watch") return this.#watch(standing, own, listedAt);
+    if (kind === "infer") await writeFirstRecord(this.#repository, standing, signal);
+    else {
+      // Another writer may have begun a history at the same time. The record leaves that out, which makes it a newcomer.
       await takeOver(this.#repository, { ...standing, histories: [own] }, own, [], signal);
-      if (histories.length > 1) await this.#setNewcomersAside(await readStanding(this.#repository, signal));
-    } else if (records.length === 0) await writeFirstRecord(this.#repository, standing, signal);
-    else if (histories.length === 1 && (record === undefined || (own !== current && isNewcomer(standing, own)))) {
-      // The record is damaged, or is all that was left in an emptied store.
-      await takeOver(this.#repository, standing, own, [], signal);
-    } else return own === current ? this.#setNewcomersAside(standing) : this.#watch(standing, own, listedAt);
+      if (histories.length > 1) await this.#setRivalsAside(await readStanding(this.#repository, signal));
+    }
     return true;
   }
 
-  async #setNewcomersAside(standing: Standing): Promise<boolean> {
-    const { histories, record, current, origins, aside } = standing;
+  async #setRivalsAside({ histories, record, current, newcomers, origins, aside }: Standing): Promise<boolean> {
     if (current?.id !== this.#options.history) return false;
-    // A history without an origin may be this cluster's continuous backup, which a single backup must not displace.
-    const isInDoubt = ({ id, clusterId }: History): boolean =>
-      origins.get(id)?.cause === "fork" ||
-      (!this.#options.isRepeated && !origins.has(id) && clusterId === current.clusterId);
-    // The sign of life that has settled a drill may never reach a copy of the store, but a new object does.
-    const isNewCopy = ({ id }: History): boolean =>
-      beganAsCopy(origins.get(id)) && record?.known.includes(id) === false && !aside.has(id);
-    const newcomers = histories.filter((each) => (isNewcomer(standing, each) && !isInDoubt(each)) || isNewCopy(each));
-    // Only life after the listing shows that this history has outlived their beginning.
-    if (newcomers.length === 0 || !(await this.showLife())) return false;
-    for (const { id } of newcomers) await setAside(this.#repository.store, id, this.#options.signal);
+    const factsOf = (history: History): RivalFacts => ({
+      isRestoredOrForced: isRestoredOrForced(origins.get(history.id)),
+      isNewcomer: newcomers.includes(history),
+      isFork: origins.get(history.id)?.cause === "fork",
+      mayBeOfLeader: !origins.has(history.id) && history.clusterId === current.clusterId,
+      isWriterRepeated: this.#options.isRepeated,
+    });
+    const unlisted = histories.filter(
+      ({ id }) => id !== current.id && record?.known.includes(id) === false && !aside.has(id),
+    );
+    const rivals = unlisted.filter((history) => judgeRival(factsOf(history)).kind === "set-aside");
+    // Only a sign of life after the listing shows that this history has outlived their beginning.
+    if (rivals.length === 0 || !(await this.showLife())) return false;
+    assert(!rivals.includes(current), "the current history is never set aside");
+    for (const { id } of rivals) await setAside(this.#repository.store, id, this.#options.signal);
     return true;
   }
 
@@ -168,37 +251,33 @@ export class HistoryKeeper {
     const { store } = this.#repository;
     const { isRepeated, signal } = this.#options;
     const predecessors = lineOf(standing, own.id).slice(1).reverse();
+    assert(predecessors[0] === standing.current, "a successor watches the current history");
     // Some services refuse to overwrite an object twice within a second.
     const isShown = performance.now() - this.#shownAt < 2 * lifeIntervalMs;
-    if (predecessors.length === 0 || !(isShown || (await this.showLife()))) return false;
-    const marks: CurrentRecord["replaced"][number][] = [];
-    for (const history of predecessors) marks.push({ id: history.id, ...(await markOf(store, history, signal)) });
-    const isAlive = marks.some((mark) => this.#marks.some((seen) => seen.id === mark.id && hasShownLife(seen, mark)));
+    if (!(isShown || (await this.showLife()))) return false;
+    const marks = await marksOf(store, predecessors, signal);
+    const hasAny = (test: (seen: HistoryMark, mark: HistoryMark) => boolean): boolean =>
+      marks.some((mark) => this.#marks.some((seen) => seen.id === mark.id && test(seen, mark)));
+    const [isAlive, hasNewToken] = [hasAny(hasShownLife), hasAny((seen, mark) => seen.token !== mark.token)];
     const now = performance.now();
-    const hasLostProof = (standing.origins.get(own.id)?.cause ?? "proof") === "proof";
-    // A leader that has stepped down still ships files, but writes no more tokens.
-    const hasNewToken = marks.some(({ id, token }) =>
-      this.#marks.some((seen) => seen.id === id && seen.token !== token),
-    );
-    const aliveAt = hasNewToken ? now : this.#markedAt;
-    const mayBeHandover = hasLostProof && (isRepeated || !hasNewToken) && aliveAt - this.#startedAt < handoverMs;
-    if (isAlive && !mayBeHandover) {
-      await setAside(store, own.id, signal);
-      return true;
-    }
-    // A long pause between two reviews may be a store that hung for everybody.
+    // A long pause between two reviews may be a store that hung for everybody, so it counts only in part.
     const watchedMs = Math.min(2 * lifeIntervalMs, now - (this.#watchedAt ?? now));
-    this.#silentMs = isAlive || this.#watchedAt === undefined ? 0 : this.#silentMs + watchedMs;
-    this.#watchedAt = now;
-    this.#marks = marks;
-    this.#markedAt = listedAt;
-    const isTimer = !isRepeated && hasLostProof && (await this.#haveOnlyTimers(predecessors, own));
-    if (verdictOn(standing, own.id) !== "waiting" || (this.#silentMs < silenceMs && !isTimer)) return false;
-    await takeOver(this.#repository, standing, own, marks, signal);
-    return true;
+    const silentMs = isAlive || this.#watchedAt === undefined ? 0 : this.#silentMs + watchedMs;
+    const hasLostProof = causeOf(standing, own.id) === "proof";
+    const { kind } = judgeWatch({
+      ...{ isAlive, hasNewToken, silentMs, hasLostProof, isRepeated },
+      aliveAfterMs: (hasNewToken ? now : this.#markedAt) - this.#startedAt,
+      hasRival: statusOf(standing, own.id) !== "waiting",
+      isSameTimer: !isRepeated && hasLostProof && (await this.#haveOnlyTimers(predecessors, own)),
+    });
+    // The old marks stay if the writer gives way, so that it sees the same life again should the write fail.
+    if (kind === "give-way") await setAside(store, own.id, signal);
+    else [this.#marks, this.#markedAt, this.#watchedAt, this.#silentMs] = [marks, listedAt, now, silentMs];
+    if (kind === "take-over") await takeOver(this.#repository, standing, own, marks, signal);
+    return kind !== "wait";
   }
 
-  /** Whether the histories are of the same cluster, and have never had a writer whose life is worth waiting for. */
+  /** Whether the histories are of the same cluster, and no member or `--follow` has written them. */
   async #haveOnlyTimers(histories: readonly History[], own: History): Promise<boolean> {
     const { store } = this.#repository;
     const { signal } = this.#options;
@@ -210,7 +289,7 @@ export class HistoryKeeper {
   }
 }
 
-function verdictOn(standing: Standing, id: string): Verdict {
+function statusOf(standing: Standing, id: string): Status {
   const chosen = defaultHistory(standing);
   if (chosen !== undefined) return chosen.id === id ? "current" : "not-current";
   const line = lineOf(standing, id);

@@ -1,6 +1,6 @@
 /**
  * The objects that say which history is current. Only the sign of life is ever overwritten, so a request that arrives late
- * cannot undo a decision. docs/internals/backups.md has the rules.
+ * cannot undo a decision. docs/internals/backup-choice.md has the rules.
  *
  *     .current-NUMBER-HISTORY                 a `CurrentRecord`; the highest number counts
  *     .HISTORY-origin-CAUSE[-PREDECESSOR]     an `Origin`
@@ -24,13 +24,15 @@ export interface Mark {
   readonly token: string;
 }
 
+export type HistoryMark = Mark & { readonly id: string };
+
 export interface CurrentRecord {
   /** The histories that the store had when the record was written. */
   readonly known: readonly string[];
   /** The last revision that each of them had then. Release 1.1 recorded none. */
   readonly revisions: Readonly<Record<string, number>>;
   /** The histories that were taken for dead, the latest last. A record of the operator has none. */
-  readonly replaced: readonly (Mark & { readonly id: string })[];
+  readonly replaced: readonly HistoryMark[];
 }
 
 export interface RecordName {
@@ -40,8 +42,13 @@ export interface RecordName {
   readonly history: string | undefined;
 }
 
-/** Why a history was begun. Only the first three can become current by themselves. */
+/** Why a history was begun. `judgeOrigin` in succession.ts says what each cause means. */
 export type Cause = "restore" | "force" | "proof" | "fork" | "unknown" | "other";
+
+/** Whether a history with this cause may become current without the operator. */
+export function maySucceed(cause: Cause): boolean {
+  return cause === "restore" || cause === "force" || cause === "proof";
+}
 
 export interface OriginName {
   readonly name: string;

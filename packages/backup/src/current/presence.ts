@@ -5,12 +5,12 @@ import type { EtcdClient } from "@etcd-ts/client";
 import { DirectoryStore } from "../directory-store.js";
 import { Repository } from "../repository.js";
 import { type BackupSource, SourceMember, type SourceOptions } from "../source-member.js";
-import { HistoryKeeper, type KeeperOptions, lifeIntervalMs, silenceMs, type Verdict } from "./keeper.js";
+import { HistoryKeeper, type KeeperOptions, lifeIntervalMs, type Status, silenceMs } from "./keeper.js";
 import { type RestoreSettings, SettingsCheck, type SettingsFault } from "./restore-settings.js";
 
 /** Why a restore would not give a writer's state, although its files are intact. */
 export interface Obstacle {
-  readonly kind: Exclude<Verdict, "current"> | SettingsFault;
+  readonly kind: Exclude<Status, "current"> | SettingsFault;
   readonly history: string;
 }
 
@@ -82,8 +82,8 @@ export class Presence {
     if (!this.#keeper.isReviewDue || this.#options.isBusy?.() === true) return;
     const { history } = this.#options;
     await this.#attempt("review", async () => {
-      const verdict = await this.#keeper.review();
-      const kind = verdict === "current" ? await this.#settings?.fault(this.#stopping.signal) : verdict;
+      const status = await this.#keeper.review();
+      const kind = status === "current" ? await this.#settings?.fault(this.#stopping.signal) : status;
       this.#obstacle = kind && { kind, history };
     });
   }

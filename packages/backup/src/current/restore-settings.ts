@@ -6,7 +6,7 @@ import { Repository } from "../repository.js";
 import { defaultHistory, readStanding } from "./standing.js";
 
 export interface RestoreSettings {
-  /** The value of `--restore-from`, if it is not the location of the backups. It may be a replica or another path to them. */
+  /** The value of `--restore-from`, if it is not the location of the backups. It may be a copy of the store or another path to them. */
   readonly otherLocation: string | undefined;
   readonly history: string | undefined;
   /** Whether a revision or a time is set. */
@@ -16,7 +16,7 @@ export interface RestoreSettings {
 
 export type SettingsFault = "restore-choice" | "restore-store" | "restore-identity";
 
-/** A replica may be as far behind as `doctor` lets the backup be. */
+/** A copy of the store may be as far behind as `doctor` lets the backup be. */
 const replicaLagMsMax = 60_000;
 
 export class SettingsCheck {

@@ -1,147 +1,131 @@
-/** Decides which history of a store is current, and which others keep a restore from taking it. */
+/** Decides which history a restore takes: the one that the store's record names, unless another may have newer data. */
 
 import type { CancelSignal } from "@etcd-ts/client";
 import { type History, mayBeOfCluster } from "../catalogue.js";
 import { BackupError } from "../error.js";
 import type { ObjectStore } from "../object-store.js";
 import type { Listing, Repository } from "../repository.js";
+import { type Verdict, verdict } from "../verdict.js";
 import { ancestryOf, inferredHistory } from "./inferred.js";
-import { type CurrentRecord, type Mark, type OriginName, readOrigin, readRecord, readSignOfLife } from "./objects.js";
+import { hasLivedSince, hasShownLife, markOfFiles } from "./marks.js";
+import { type Cause, type CurrentRecord, maySucceed, type OriginName, readOrigin, readRecord } from "./objects.js";
 
 type Signal = CancelSignal | undefined;
 
-export interface Standing extends Listing {
-  /** It is undefined when the store has no record, or it cannot be read. */
+interface Recorded extends Listing {
+  /** It is undefined when the store has no record, or the record is damaged. */
   readonly record: CurrentRecord | undefined;
   /** The history that the record names. In a store without a record, it is the one that release 1.0.0 restores. */
   readonly current: History | undefined;
-  /** A restore has to name its history while there is any. */
+}
+
+export interface Standing extends Recorded {
+  /** The histories that make a restore refuse. They include the `newcomers` and those that are `ahead`. */
   readonly undecided: readonly History[];
-  /** Those that are undecided only because they have overtaken the current history. They never take over by themselves. */
+  readonly newcomers: readonly History[];
   readonly ahead: readonly History[];
 }
 
-/** Reading a token takes a request. Histories that were replaced before these show life only by their files. */
-const readTokensMax = 8;
+/** What the store shows of a history other than the current one. */
+export interface HistoryFacts {
+  readonly isRecordIntact: boolean;
+  /** A successor has taken the history for dead, and it has shown life since. */
+  readonly hasComeBack: boolean;
+  /** The store had the history when the record was written. */
+  readonly isListed: boolean;
+  readonly isSetAside: boolean;
+  /** Its origin has the cause `other`: a member of an emptied or unrelated cluster began it. */
+  readonly isUnrelated: boolean;
+  /** It began with a restore or a forced start, and the original has shown life since. */
+  readonly hasOriginalLived: boolean;
+  /** Whose revisions it has beyond both the current history's and those that the record lists for it. */
+  readonly laterRevisions: "none" | "same-cluster" | "restored-or-forced";
+}
+
+export function judgeHistory(facts: HistoryFacts): Verdict<"undecided" | "newcomer" | "ahead" | "not-current"> {
+  const isSettled = facts.isListed || facts.isSetAside || facts.isUnrelated || facts.hasOriginalLived;
+  if (!facts.isRecordIntact) return verdict("undecided", "the record is damaged");
+  if (facts.hasComeBack) return verdict("undecided", "it was taken for dead, and has shown life since");
+  if (!isSettled) return verdict("newcomer", "it began after the record was written");
+  if (facts.laterRevisions === "same-cluster") return verdict("ahead", "it has gained later revisions");
+  return verdict("not-current", "it is settled, and has no later revision of the same cluster");
+}
+
+/** Decides whether a restore that names no history takes the current one. */
+export function judgeRestore({ current, undecided, ahead }: Standing): Verdict<"take" | "refuse"> {
+  const doubt = `${current?.id} is current, but ${undecided.map(({ id }) => id).join(" or ")}`;
+  if (current === undefined) return verdict("refuse", "none is current");
+  if (undecided.length > ahead.length) return verdict("refuse", `${doubt} may have taken its place`);
+  if (ahead.length > 0) return verdict("refuse", `${doubt} has gained later revisions`);
+  return verdict("take", "no other history is undecided");
+}
 
 export async function readStanding(repository: Repository, signal?: CancelSignal): Promise<Standing> {
-  const { store } = repository;
   const listing = await repository.listing(signal);
-  const {
-    histories,
-    records: [latest, previous],
-  } = listing;
+  const { histories } = listing;
+  const [latest, previous] = listing.records;
+  const [undecided, newcomers, ahead]: [History[], History[], History[]] = [[], [], []];
   if (latest === undefined)
-    return { ...listing, record: undefined, current: inferredHistory(histories), undecided: [], ahead: [] };
-  const record = await readRecord(store, latest, signal);
+    return { ...listing, record: undefined, current: inferredHistory(histories), undecided, newcomers, ahead };
+  const record = await readRecord(repository.store, latest, signal);
+  // Two records with one number were written at the same moment, so neither counts.
   const current = latest.number === previous?.number ? undefined : histories.find(({ id }) => id === latest.history);
-  const undecided: History[] = [];
-  const ahead: History[] = [];
+  const recorded = { ...listing, record, current };
   for (const history of histories.filter((each) => each !== current)) {
-    if (record === undefined || (await isUndecided(store, listing, record, history, signal))) undecided.push(history);
-    else if (current !== undefined && hasOvertaken(listing, record, history, current)) ahead.push(history);
+    const { kind } = judgeHistory(await factsOf(repository.store, recorded, history, signal));
+    if (kind === "undecided" || kind === "newcomer") undecided.push(history);
+    if (kind === "newcomer") newcomers.push(history);
+    if (kind === "ahead") ahead.push(history);
   }
-  return { ...listing, record, current, undecided: [...undecided, ...ahead], ahead };
+  return { ...recorded, undecided: [...undecided, ...ahead], newcomers, ahead };
 }
 
-async function isUndecided(
-  store: ObjectStore,
-  { histories, origins, aside }: Listing,
-  { known, replaced }: CurrentRecord,
-  history: History,
-  signal: Signal,
-): Promise<boolean> {
-  const { id } = history;
-  const lastSeen = replaced.find((each) => each.id === id);
-  if (lastSeen !== undefined) {
-    const isRecent = replaced.slice(-readTokensMax).includes(lastSeen);
-    return isRecent ? hasLivedSince(store, history, lastSeen, signal) : hasShownLife(lastSeen, markOfFiles(history));
-  }
-  if (known.includes(id) || aside.has(id) || origins.get(id)?.cause === "other") return false;
-  const { mark } = await readOrigin(store, origins.get(id), signal);
-  const predecessor = histories.find((each) => each.id === history.predecessor);
-  return mark === undefined || predecessor === undefined || !(await hasLivedSince(store, predecessor, mark, signal));
+/** Reading a sign of life takes a request, so only the histories that were replaced last get one. */
+const readSignsMax = 8;
+
+async function factsOf(store: ObjectStore, found: Recorded, history: History, signal: Signal): Promise<HistoryFacts> {
+  const { record, histories, origins, aside } = found;
+  const { id, predecessor } = history;
+  const isRecordIntact = record !== undefined;
+  const isListed = record?.known.includes(id) === true;
+  const isSetAside = aside.has(id);
+  const isUnrelated = causeOf(found, id) === "other";
+  const lastSeen = record?.replaced.find((each) => each.id === id);
+  let hasComeBack = lastSeen !== undefined && hasShownLife(lastSeen, markOfFiles(history));
+  if (lastSeen !== undefined && record?.replaced.slice(-readSignsMax).includes(lastSeen))
+    hasComeBack = await hasLivedSince(store, history, lastSeen, signal);
+  // The origin takes a request too, so it is read only where nothing else decides.
+  const needsOrigin = isRecordIntact && !isListed && !isSetAside && !isUnrelated;
+  const { mark } = await readOrigin(store, needsOrigin ? origins.get(id) : undefined, signal);
+  const original = mark && histories.find((each) => each.id === predecessor);
+  const hasOriginalLived = mark && original ? await hasLivedSince(store, original, mark, signal) : false;
+  const laterRevisions = laterRevisionsOf(found, history);
+  return { isRecordIntact, hasComeBack, isListed, isSetAside, isUnrelated, hasOriginalLived, laterRevisions };
 }
 
-/**
- * Whether a history may have writes that a restore of the current one would lose. Release 1.0.0 reads no record, so its leader
- * can continue a history that was set aside.
- */
-function hasOvertaken(
-  listing: Listing,
-  { known, revisions }: CurrentRecord,
-  history: History,
-  current: History,
-): boolean {
-  const { id, newest } = history;
-  // A record of release 1.1 does not show what a history has gained since, and the choice that it holds must stay valid.
-  const recorded = known.includes(id) ? (revisions[id] ?? newest.last) : 0;
-  return newest.last > Math.max(recorded, current.newest.last) && !isCopy(listing, history, current);
-}
-
-/** Whether a history is of a restored or forced copy. Its cluster id shows that too, where no origin does. */
-function isCopy({ histories, origins }: Listing, history: History, current: History): boolean {
+function laterRevisionsOf(found: Recorded, history: History): HistoryFacts["laterRevisions"] {
+  const { record, current, histories, origins } = found;
+  const { id, clusterId, newest } = history;
+  // A record of release 1.1 lists no revisions. Its choice must stay valid, so its histories count as unchanged.
+  const listed = record?.known.includes(id) === true ? (record.revisions[id] ?? newest.last) : 0;
+  if (current === undefined || newest.last <= Math.max(listed, current.newest.last)) return "none";
   const shared = ancestryOf(current, histories);
-  if (!histories.some((each) => shared.has(each.id) && mayBeOfCluster(each, history.clusterId))) return true;
-  return [...ancestryOf(history, histories)].some((id = "") => !shared.has(id) && beganAsCopy(origins.get(id)));
+  // Where no origin records a restore, a new cluster id still reveals it.
+  const hasSameId = histories.some((each) => shared.has(each.id) && mayBeOfCluster(each, clusterId));
+  const branch = [...ancestryOf(history, histories)].filter((each) => !shared.has(each));
+  return hasSameId && !branch.some((each) => isRestoredOrForced(origins.get(each)))
+    ? "same-cluster"
+    : "restored-or-forced";
 }
 
-/** The restore of a history that is not current has the cause `unknown`, but names that history. */
-export function beganAsCopy(origin: OriginName | undefined): boolean {
+/** This includes the restore of a history that is not current, whose origin has the cause `unknown` but names a predecessor. */
+export function isRestoredOrForced(origin: OriginName | undefined): boolean {
   return origin?.predecessor !== undefined && origin.cause !== "proof";
 }
 
-/** A copy of the store may have missed the overwrites of a sign of life. One with a lower revision is older than the mark. */
-async function hasLivedSince(store: ObjectStore, history: History, mark: Mark, signal: Signal): Promise<boolean> {
-  const sign = await readSignOfLife(store, history.id, signal);
-  const token = sign !== undefined && sign.revision >= mark.revision ? sign.token : "";
-  return hasShownLife(mark, { ...markOfFiles(history), token });
-}
-
-export async function markOf(store: ObjectStore, history: History, signal: Signal): Promise<Mark> {
-  return { ...markOfFiles(history), token: (await readSignOfLife(store, history.id, signal))?.token ?? "" };
-}
-
-function markOfFiles({ newest }: History): Mark {
-  return { index: newest.origin?.index ?? 0, revision: newest.last, token: "" };
-}
-
-/** A file or a token that has been removed is no sign of life. */
-export function hasShownLife(before: Mark, now: Mark): boolean {
-  return now.index > before.index || now.revision > before.revision || (now.token !== "" && now.token !== before.token);
-}
-
 /** The history that a restore takes when it names none. */
-export function defaultHistory({ current, undecided }: Standing): History | undefined {
-  return undecided.length === 0 ? current : undefined;
-}
-
-/** Whether a history was begun after the record was written, and nothing has decided about it yet. */
-export function isNewcomer({ undecided, ahead, record }: Standing, history: History): boolean {
-  return undecided.includes(history) && !ahead.includes(history) && record?.known.includes(history.id) === false;
-}
-
-/** Whether a history was begun for lack of proof, by a writer of the cluster that has gone on with the current one. */
-export function isSpare({ aside, origins, current }: Standing, id: string): boolean {
-  return id !== current?.id && aside.has(id) && (origins.get(id)?.cause ?? "proof") === "proof";
-}
-
-/**
- * A history and its predecessors back to the current one. Empty unless it is the current one, or all on the way may become
- * current by themselves.
- */
-export function lineOf(standing: Standing, id: string | undefined): readonly History[] {
-  const line: History[] = [];
-  for (let next = id; ; ) {
-    const history = standing.histories.find((each) => each.id === next);
-    if (history === undefined || line.includes(history)) return [];
-    line.push(history);
-    if (history === standing.current) return line;
-    // Release 1.0.0 records a predecessor without a cause.
-    const cause = standing.origins.get(history.id)?.cause ?? "proof";
-    if (!isNewcomer(standing, history) || !["restore", "force", "proof"].includes(cause)) return [];
-    next = history.predecessor;
-  }
+export function defaultHistory(standing: Standing): History | undefined {
+  return judgeRestore(standing).kind === "take" ? standing.current : undefined;
 }
 
 /** The history with the id, or else the default one. Throws a `BackupError` that lists the choices. */
@@ -154,14 +138,33 @@ export function chooseHistory(location: string, standing: Standing, id: string |
   const choices = `choose one with --history: ${list.join(", ")}`;
   if (id !== undefined) throw new BackupError(`${location} has no history ${JSON.stringify(id)}; ${choices}`);
   const count = histories.length === 1 ? "1 history" : `${histories.length} histories`;
+  const { reason } = judgeRestore(standing);
   throw new BackupError(
-    `${location} has ${count}; ${choices}; ${doubtOf(standing)}; "etcdctl backup set-current" records the choice`,
+    `${location} has ${count}; ${choices}; ${reason}; "etcdctl backup set-current" records the choice`,
   );
 }
 
-function doubtOf({ current, undecided, ahead }: Standing): string {
-  if (current === undefined) return "none is current";
-  const ids = undecided.map(({ id }) => id).join(" or ");
-  const reason = ahead.length === undecided.length ? "has gained later revisions" : "may have taken its place";
-  return `${current.id} is current, but ${ids} ${reason}`;
+/** Release 1.0.0 writes no origin. It begins a successor only when it has lost the proof. */
+export function causeOf({ origins }: Listing, id: string): Cause {
+  return origins.get(id)?.cause ?? "proof";
+}
+
+/**
+ * The line of succession: a history, its predecessor, and so on back to the current history. It is empty unless the history
+ * is the current one, or every history on the way is a newcomer that may become current by itself.
+ */
+export function lineOf(standing: Standing, id: string | undefined): readonly History[] {
+  const line: History[] = [];
+  for (let next = id; ; ) {
+    const history = standing.histories.find((each) => each.id === next);
+    if (history === undefined || line.includes(history)) return [];
+    line.push(history);
+    if (history === standing.current) return line;
+    if (!maySucceed(causeOf(standing, history.id)) || !standing.newcomers.includes(history)) return [];
+    next = history.predecessor;
+  }
+}
+
+export function isInLine(standing: Standing, id: string | undefined): boolean {
+  return lineOf(standing, id).length > 0;
 }

@@ -1,36 +1,38 @@
 /** Writes the record that names the current history. */
 
+import { assert } from "@etcd-ts/api";
 import type { CancelSignal } from "@etcd-ts/client";
 import type { History } from "../catalogue.js";
 import { BackupError } from "../error.js";
 import type { Repository } from "../repository.js";
-import { type CurrentRecord, readOrigin, writeRecord } from "./objects.js";
-import { markOf, readStanding, type Standing } from "./standing.js";
+import { marksOf } from "./marks.js";
+import { type CurrentRecord, type HistoryMark, readOrigin, writeRecord } from "./objects.js";
+import { readStanding, type Standing } from "./standing.js";
 
 type Signal = CancelSignal | undefined;
 
 /** Records what release 1.0.0 would restore, unless the store has a record or is empty. */
-export async function writeFirstRecord(
-  { store }: Repository,
-  { records, histories, current }: Standing,
-  signal: Signal,
-): Promise<void> {
+export async function writeFirstRecord({ store }: Repository, standing: Standing, signal: Signal): Promise<void> {
+  const { records, histories, current } = standing;
   if (records.length > 0 || histories.length === 0) return;
-  const replaced: CurrentRecord["replaced"][number][] = [];
-  for (const history of histories) {
-    if (history !== current) replaced.push({ id: history.id, ...(await markOf(store, history, signal)) });
-  }
-  await writeRecord(store, { number: 1, history: current?.id }, recordOf(histories, replaced), signal);
+  const others = histories.filter((history) => history !== current);
+  const record = recordOf(histories, await marksOf(store, others, signal));
+  await writeRecord(store, { number: 1, history: current?.id }, record, signal);
 }
 
-/** `silent` has the predecessors with the marks that the successor has watched. */
+/** Makes a writer's own history the current one. `silent` has the marks at which its predecessors have stopped. */
 export function takeOver(
   repository: Repository,
   standing: Standing,
   history: History,
-  silent: CurrentRecord["replaced"],
+  silent: readonly HistoryMark[],
   signal: Signal,
 ): Promise<void> {
+  const isAccountedFor = (other: History): boolean => other === history || silent.some(({ id }) => id === other.id);
+  assert(
+    standing.undecided.every(isAccountedFor),
+    "only the operator settles a history that the writer has not watched",
+  );
   const earlier = standing.record?.replaced.filter(({ id }) => standing.histories.some((each) => each.id === id));
   return replaceRecord(repository, standing, { history, step: 1, replaced: [...(earlier ?? []), ...silent] }, signal);
 }
@@ -48,7 +50,7 @@ export async function setCurrentHistory(
     const others = restorable.length === 0 ? "" : `, only of ${restorable.map((each) => each.id).join(", ")}`;
     throw new BackupError(`${repository.store.location} has no full backup of history ${JSON.stringify(id)}${others}`);
   }
-  // One number is left out, so that the choice wins against a successor that takes over at this moment.
+  // The record skips a number, so that the choice wins against a successor that takes over at this moment.
   await replaceRecord(repository, standing, { history, step: 2, replaced: [] }, signal);
   return standing.current?.id;
 }
@@ -59,8 +61,9 @@ async function replaceRecord(
   { history, step, replaced }: Pick<CurrentRecord, "replaced"> & { readonly history: History; readonly step: number },
   signal: Signal,
 ): Promise<void> {
+  assert(histories.includes(history), "a record names a history that it lists");
   const { store } = repository;
-  // Release 1.0.0, and a restore from a copy without the record, infer the current history from these objects.
+  // Release 1.0.0 reads no record, and a copy of the store may lack it. Both then rely on the objects written here.
   for (const { id, predecessor, hasSucceeded } of histories) {
     if (predecessor === undefined || hasSucceeded === true) continue;
     if (id !== history.id && !replaced.some((each) => each.id === id)) continue;
@@ -69,11 +72,16 @@ async function replaceRecord(
   }
   const number = (records[0]?.number ?? 0) + step;
   await writeRecord(store, { number, history: history.id }, recordOf(histories, replaced), signal);
-  // A reader may just have listed the previous record. Older ones do no harm where the store refuses to remove them.
-  await Promise.allSettled(records.slice(1, 3).map(({ name }) => store.remove(name, signal)));
+  // The previous record stays, because a reader may just have listed it. Failing to remove an older one does no harm.
+  const obsolete = records.slice(1, 3);
+  assert(
+    obsolete.every((each) => each.number < number),
+    "a record is removed only after a later one is stored",
+  );
+  await Promise.allSettled(obsolete.map(({ name }) => store.remove(name, signal)));
 }
 
-function recordOf(histories: readonly History[], replaced: CurrentRecord["replaced"]): CurrentRecord {
+function recordOf(histories: readonly History[], replaced: readonly HistoryMark[]): CurrentRecord {
   const revisions = Object.fromEntries(histories.map(({ id, newest }) => [id, newest.last]));
   return { known: histories.map(({ id }) => id), revisions, replaced };
 }

@@ -1,0 +1,26 @@
+/** What the writer of a backup knows without the store. A writer is a member or a client such as `etcdctl backup`. */
+
+import type { Mark } from "./current/objects.js";
+
+/** What a member that backs itself up knows of its cluster's past. */
+export interface Provenance {
+  /** The member's name and address, which `listBackups` reports as the writer. */
+  readonly member?: string | undefined;
+  /** The history that the cluster was founded from. The store may then have backups of that other cluster. */
+  readonly predecessor?: string | undefined;
+  /** The revision of `predecessor` that was restored. */
+  readonly predecessorRevision?: number | undefined;
+  /** The `mark` of the restore point. */
+  readonly predecessorMark?: Mark | undefined;
+  /** The history that the member has last backed this data directory up into. */
+  readonly lastHistory?: string | undefined;
+  /** The cluster was started with `--force-new-cluster`, and has not been backed up since. */
+  readonly isForced?: boolean | undefined;
+}
+
+export interface Writer extends Provenance {
+  /** The writer goes on backing up, as a member or `--follow` does. It is false for a single backup. */
+  readonly isRepeated: boolean;
+  /** The writer has left its history, because another cluster has written to it. */
+  readonly hasForked?: boolean | undefined;
+}
