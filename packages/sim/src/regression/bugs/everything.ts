@@ -145,7 +145,7 @@ export const everythingBugs: readonly Bug[] = [
     file: "backup/src/founding.ts",
     find: "hasGoneOn && facts.isSameCluster",
     replace: "false",
-    unitTest: "../tests/long/backup-restores.test.ts",
+    unitTest: "backup/src/verdict.test.ts",
     replay: undefined,
   },
   {
