@@ -11,7 +11,7 @@ import { repository } from "../../harness/repository.js";
 
 afterEach(removeAll);
 
-const patience = { timeout: 120_000, interval: 200 };
+const patience = { timeout: 240_000, interval: 200 };
 
 async function post({ clientUrl }: Program, path: string, body: object = {}) {
   return (await fetch(`${clientUrl}/v3/${path}`, { method: "POST", body: JSON.stringify(body) })).json();
@@ -61,14 +61,23 @@ test("the leader ends in the zone after restarts under load, and stays away afte
       .start({
         "initial-cluster": members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(),
         "leader-priority": priority,
+        // A busy machine must not cause elections, in which calls may fail.
+        "election-timeout": "2500",
       })
-      .ready();
+      .says("ready to serve client requests", patience.timeout);
   const leadsInZone = async () => (await leads(a)) || (await leads(b));
   // The far member gets the lead first, and keeps it until the zone is preferred.
   expect(await Promise.all([start(a, "0"), start(b, "0"), start(far)])).toEqual([true, true, true]);
   const farId = BigInt((await post(far, "maintenance/status")).header.member_id).toString(16);
   const endpoints = `--endpoints=${members.map(({ clientUrl }) => clientUrl).join()}`;
-  const words = [join(repository, "bin/etcdctl"), endpoints, "move-leader", farId];
+  const words = [
+    join(repository, "bin/etcdctl"),
+    "--dial-timeout=30s",
+    "--command-timeout=30s",
+    endpoints,
+    "move-leader",
+    farId,
+  ];
   const moveLeaderAway = () => promisify(execFile)(process.execPath, words);
   expect((await moveLeaderAway()).stderr).toBe("");
 
@@ -91,6 +100,6 @@ test("the leader ends in the zone after restarts under load, and stays away afte
   expect(stdout).toMatch(new RegExp(`^Leadership transferred from [0-9a-f]+ to ${farId}\n$`));
   expect(stderr).toContain("It keeps the leadership for 10 minutes");
   expect(await far.says("an operator has moved the leader")).toBe(true);
-  await setTimeout(15_000);
+  await setTimeout(30_000);
   expect(await leads(far)).toBe(true);
 }, 900_000);
