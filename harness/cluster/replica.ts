@@ -41,7 +41,7 @@ export async function useReplica(replica: Member, own: EtcdClient, voter: EtcdCl
   await assert.rejects(own.kv.get("key"), /user name is empty/);
   await using signedIn = connect(replica.endpoint, { credentials: { username: "root", password: "secret" } });
   await signedIn.keyspace("").put("key", "signed in");
-  assert.equal(await signedIn.keyspace("").get("key"), "signed in");
+  assert.equal((await signedIn.keyspace("").get("key"))?.value, "signed in");
 }
 
 async function readAndWatch(own: EtcdClient, voter: EtcdClient): Promise<void> {

@@ -73,7 +73,7 @@ test("it serves every kind of call, the tools show it, and the SDK stays on it",
   expect(JSON.parse((await status("-w", "json")).out).flatMap(({ Replica }) => Replica ?? [])).toEqual([
     { lagSeconds: expect.any(Number) },
   ]);
-  expect((await status("-w", "table")).out).toMatch(/IS REPLICA \|\s+LAG/);
+  expect((await status("-w", "table")).out).toMatch(/IS REPLICA │\s+LAG/);
 
   const put = async () => {
     const body = JSON.stringify({ key: btoa("once") });
