@@ -36,6 +36,7 @@ export interface HttpResponse {
 
 const reconnectMs = 100;
 const newRoutes = /^\/members\/(repair|digest)/;
+const hashRoutes = /\/members\/(hashkv|digest)/;
 
 export class MemberProcess {
   readonly node: Node;
@@ -123,6 +124,11 @@ export class MemberProcess {
     });
     const network: Network = {
       ...env.network,
+      // Such a replica does not check itself, so that it is the leader that finds its wrong data.
+      post: (request) =>
+        this.node.isReplica && ports.isEarlierRelease() && hashRoutes.test(request.url)
+          ? Promise.reject(new Error("connection refused"))
+          : env.network.post(request),
       serve: (url, handler) =>
         env.network.serve(url, (request) =>
           ports.isEarlierRelease() && newRoutes.test(request.target) ? request.respond(404, {}, "") : handler(request),

@@ -14,7 +14,7 @@ export async function playReplicaFaults(scene: Scene): Promise<void> {
   if (!(await scene.calm()) || site.replicas.nodes.length === 0) return;
   const probe = new VoterProbe(site.cluster, site.options, { caller, violation: (reason) => site.report(reason) });
   probe.start(site.members);
-  if (random.chance(0.4)) await giveWrongValue(scene, random.pick(site.replicas.nodes));
+  if (random.chance(0.6)) await giveWrongValue(scene, random.pick(site.replicas.nodes));
   let endsAtMs = 0;
   for (let left = random.between(1, 4); left > 0 && site.replicas.nodes.length > 0; left--) {
     const durationMs = random.between(300, 6000);
@@ -27,22 +27,20 @@ export async function playReplicaFaults(scene: Scene): Promise<void> {
 }
 
 /**
- * The replica starts without its own check on data that no checksum shows to be wrong, so that the leader finds them. It
- * may respond as a release that cannot repair itself.
+ * The replica starts on data that no checksum shows to be wrong. It finds that itself, unless it acts as an earlier
+ * release. Then the leader finds it, and the replica cannot repair itself until its next start.
  */
 async function giveWrongValue({ site, random, client }: Scene, node: Node): Promise<void> {
-  const isEarlier = random.chance(0.5);
+  const isEarlier = random.chance(0.7);
   site.note(`${node.name} gets a wrong value${isEarlier ? ", and cannot repair itself" : ""}`);
   site.switchOff(node);
   await site.canary.makeEarlier(node, { flips: true });
   node.wasDamaged = true;
-  node.flags = { "feature-gates": "InitialCorruptCheck=false" };
   if (isEarlier) site.earlierReleases.add(node);
   site.switchOn(node);
   await site.until(deadlines.wholeMs, () => node.serving || node.removed);
   await client.kv.compact(site.timeline?.model.revision ?? 1).catch(unlessEtcdError);
   await site.sleep(hashCheckMs);
-  node.flags = {};
   site.earlierReleases.delete(node);
   site.cluster.crash(node, { losesPower: false, downMs: 100 });
 }

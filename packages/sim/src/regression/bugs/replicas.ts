@@ -19,7 +19,7 @@ export const replicasBugs: readonly Bug[] = [
     find: "const index = this.tracker.committedIndex();",
     replace: `const followers = this.tracker.progress.filter((each) => each.isLearner && each.state === "replicate");
       const index = Math.min(this.tracker.committedIndex(), ...followers.map((each) => each.match));`,
-    replay: { seed: 1, overrides: spared },
+    replay: { seed: 2, overrides: spared },
   },
   {
     name: "silent-replica-deposes-leader",
@@ -36,18 +36,19 @@ export const replicasBugs: readonly Bug[] = [
     file: "raft/src/raft.ts",
     find: "return own !== undefined && !own.isLearner && !this.log.hasPendingSnapshot();",
     replace: "return own !== undefined && !this.log.hasPendingSnapshot();",
-    replay: { seed: 1, overrides: { ...spared, preVote: false, heartbeatMs: 100, electionMs: 500 } },
+    replay: { seed: 4, overrides: { ...spared, preVote: false, heartbeatMs: 100, electionMs: 500 } },
   },
   {
-    name: "replica-confirms-read",
-    history: "a wrong variant: a leader takes a replica's request for a read index as a vote that it still leads",
-    file: "raft/src/step-leader.ts",
-    find: "raft.tracker.isQuorum([raft.id, from]);",
-    replace: "(raft.tracker.get(from)?.isLearner === true || raft.tracker.isQuorum([raft.id, from]));",
-    replay: {
-      seed: 1,
-      overrides: { ...small, replicas: 2, faults: ["split"], clients: 12, requestsPerSecond: 20, keys: 3 },
-    },
+    name: "replica-reads-alone",
+    history: "a wrong variant: a replica serves a linearizable read at the commit index that it knows",
+    file: "raft/src/step-follower.ts",
+    find: "case MessageType.readIndex:",
+    replace: `case MessageType.readIndex:
+      if (raft.tracker.get(raft.id)?.isLearner === true) {
+        raft.readStates.push({ index: raft.log.committed, requestContext: message.entries[0].data });
+        return undefined;
+      }`,
+    replay: { seed: 2, overrides: { ...spared, clients: 8, requestsPerSecond: 10, keys: 3 } },
   },
   {
     name: "alarm-for-replica",
@@ -55,7 +56,7 @@ export const replicasBugs: readonly Bug[] = [
     file: "server/src/maintenance/corruption-monitor.ts",
     find: "if (memberId !== unknownMember && !voters.includes(memberId)) {",
     replace: "if (false) {",
-    replay: { seed: 1, overrides: { ...everything, join: "urls", seconds: 20 } },
+    replay: { seed: 1, overrides: { ...everything, join: "urls", seconds: 8 } },
   },
   {
     name: "replica-promoted",
@@ -63,6 +64,6 @@ export const replicasBugs: readonly Bug[] = [
     file: "server/src/auto-membership/plan.ts",
     find: "if (!learner.isManaged || isBeyondSize(situation, learner)) return undefined;",
     replace: "if (isBeyondSize(situation, learner)) return undefined;",
-    replay: { seed: 1, overrides: { ...small, replicas: 1, join: "urls", clients: 2 } },
+    replay: { seed: 2, overrides: { ...small, replicas: 1, join: "urls", clients: 2 } },
   },
 ];
