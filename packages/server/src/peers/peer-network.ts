@@ -116,22 +116,26 @@ export class PeerNetwork implements PeerTransport {
         receiveSnapshot(this.#member, { clock, logger, silenceMsMax: readTimeoutMs, metricsOf }, request);
       },
     });
-    this.#lookup = {
-      clock,
-      network,
-      requestTimeoutMs: options.requestTimeoutMs,
+    this.#lookup = this.#leaderLookup(options);
+    this.leases = forwardLeases(this.#lookup);
+  }
+
+  #leaderLookup({ env, requestTimeoutMs }: PeerNetworkOptions): LeaderLookup {
+    return {
+      clock: env.clock,
+      network: env.network,
+      requestTimeoutMs,
       onLeaderChange: (listener) => this.#member?.onLeaderChange(listener),
       leaderUrls: () => {
         const member = this.#member;
         return member?.membership.member(member.leader)?.peerUrls ?? [];
       },
-      misdirected: reportMisdirected(options.env),
+      misdirected: reportMisdirected(env),
       leaderHeaders: () => {
         const { clusterId = 0n, leader = 0n } = this.#member ?? {};
         return { "x-etcd-cluster-id": hexId(clusterId), "x-raft-to": hexId(leader) };
       },
     };
-    this.leases = forwardLeases(this.#lookup);
   }
 
   /** @internal */
