@@ -16,7 +16,8 @@ listed=" "
 count=0
 
 # step NAME COMMAND...
-# A command may end with a line `N passed, N failed`, which counts. Variables set for one step:
+# A command may end with a line `N passed, N failed`, which counts. One that cannot run on this machine prints the
+# reason as its last line and exits with 77. Variables set for one step:
 #   needs   programs and paths without which the step is reported as skipped
 #   limit   seconds after which it counts as hung
 #   always  runs whichever steps were chosen, because they depend on it
@@ -33,15 +34,23 @@ step() {
   printf '\n=== %s: %s\n' "$name" "$*"
   for need in ${needs:-}; do
     if ! command -v "$need" >/dev/null && [ ! -e "$need" ]; then
-      echo "--- skipped: $need is missing"
-      printf '%s\t%s\tskipped\t0\t%s\n' "$count" "$name" "$need is missing" >>"$reports/steps"
+      skip "$name" "$need is missing"
       return
     fi
   done
   timeout --kill-after=30 "${limit:-1800}" "$@" 2>&1 | tee "$reports/$count.log"
   code=${PIPESTATUS[0]}
+  if [[ $code == 77 ]]; then
+    skip "$name" "$(tail -n 1 "$reports/$count.log")"
+    return
+  fi
   echo "--- $name: exit code $code after $((SECONDS - started)) s"
   printf '%s\t%s\t%s\t%s\n' "$count" "$name" "$code" "$((SECONDS - started))" >>"$reports/steps"
+}
+
+skip() {
+  echo "--- skipped: $2"
+  printf '%s\t%s\tskipped\t0\t%s\n' "$count" "$1" "$2" >>"$reports/steps"
 }
 
 # vitest_step NAME COMMAND...: a step whose command passes its further arguments to vitest.

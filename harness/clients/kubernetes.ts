@@ -14,8 +14,8 @@ import { foreignPrograms } from "../repository.js";
 import { linesOf } from "./libraries.js";
 import type { ClientProgram, Secured } from "./secured.js";
 
-const version = "1.34.3";
-const prefix = join(foreignPrograms, `kubernetes-${version}`);
+export const kubernetesVersion = "1.34.3";
+const prefix = join(foreignPrograms, `kubernetes-${kubernetesVersion}`);
 export const kubernetesProgram = (name: string): string => join(prefix, "bin", name);
 const program = kubernetesProgram("kube-apiserver");
 const token = "administrator";
@@ -41,7 +41,7 @@ export const kubeApiserver: ClientProgram = {
       prefix,
       "-c",
       "conda-forge",
-      `kubernetes-server=${version}`,
+      `kubernetes-server=${kubernetesVersion}`,
     ]);
   },
   use: (member) =>

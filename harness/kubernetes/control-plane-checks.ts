@@ -1,12 +1,9 @@
 /** What Helm, the StatefulSet controller and the scheduler do with the chart. Each check has a namespace of its own. */
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { kubeApiserver, withApiServer } from "../clients/kubernetes.js";
 import { useSecured } from "../clients/secured.js";
 import { commands, delay, until } from "../cluster/cluster.js";
-import { repository } from "../repository.js";
 import { ControlPlane, hasCondition, type LivePod } from "./control-plane.js";
 import { chart, helm } from "./helm.js";
 
@@ -15,8 +12,6 @@ interface Release {
   /** Installs or upgrades, with these values only. */
   apply(values: object): Promise<string>;
   rollBack(revision: number): Promise<string>;
-  /** Runs Helm with these arguments. */
-  run(words: string[]): Promise<string>;
   setBroken(...ordinals: readonly number[]): void;
   /** Waits for pods such as `a a? b`: each one's image tag, and a question mark if it is not ready. */
   expect(state: string): Promise<readonly LivePod[]>;
@@ -51,7 +46,6 @@ function releaseIn(namespace: string, plane: ControlPlane, kubeconfig: string): 
     `${pod.spec.containers[0].image.split(":")[1]}${hasCondition(pod, "Ready") ? "" : "?"}`;
   return {
     plane,
-    run,
     apply: (values) => run(["upgrade", "--install", "--reset-values", "etcd", chart], { ...tag("a"), ...values }),
     rollBack: (revision) => run(["rollback", "etcd", String(revision)]),
     pods: () => plane.pods(namespace),
@@ -102,23 +96,16 @@ async function upgrades({ apply, expect, setBroken }: Release): Promise<void> {
   await expect("a? a a a a");
 }
 
-/** Follows the manual's commands. Readiness lags as far as it can: a removed pod is ready until a command waits for it. */
-async function shrinkToOne({ apply, run, expect, setBroken }: Release): Promise<void> {
+/** Readiness lags behind the member list, so the chart counts a removed pod until the kubelet reports it as not ready. */
+async function shrinkToOne({ apply, expect, setBroken }: Release): Promise<void> {
   await apply({});
   await expect("a a a");
-  const manual = readFileSync(join(repository, "docs/operations/kubernetes.md"), "utf8");
-  const [block = ""] = /^helm .* clusterSize=1\n[^`]*/m.exec(manual) ?? [];
-  const pods = "pod etcd-1 etcd-2 --for=condition=Ready=false";
-  let notes = "";
-  for (const line of block.trim().split("\n")) {
-    const [program, ...words] = line.split(" ").map((word) => (word === "deploy/helm" ? chart : word));
-    if (program === "helm") notes += await run(words);
-    if (!line.startsWith(`kubectl wait ${pods}`)) continue;
-    await assert.rejects(apply({ replicas: 1 }), new RegExp(`would leave 1 of 3 members.*kubectl wait .* ${pods}`));
-    setBroken(1, 2);
-    await expect("a a? a?");
-  }
-  assert.match(notes, new RegExp(`kubectl wait .* ${pods}`));
+  const wait = /kubectl wait .* pod etcd-1 etcd-2 --for=condition=Ready=false/;
+  assert.match(await apply({ clusterSize: 1 }), wait);
+  await assert.rejects(apply({ replicas: 1 }), wait);
+  setBroken(1, 2);
+  await expect("a a? a?");
+  await apply({ replicas: 1 });
   await expect("a");
 }
 

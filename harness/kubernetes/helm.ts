@@ -10,20 +10,20 @@ import { foreignPrograms, repository } from "../repository.js";
 const version = "4.2.0";
 const prefix = join(foreignPrograms, `helm-${version}`);
 /** Set HELM to the path of another version to test with that. */
-const program = process.env["HELM"] ?? join(prefix, "bin/helm");
+export const helmProgram: string = process.env["HELM"] ?? join(prefix, "bin/helm");
 
 export const chart: string = join(repository, "deploy/helm");
 export const manifestPath: string = join(repository, "deploy/kubernetes.yaml");
 
 export async function prepareHelm(): Promise<void> {
-  if (existsSync(program)) return;
+  if (existsSync(helmProgram)) return;
   await linesOf(["micromamba", "create", "-y", "-q", "-p", prefix, "-c", "conda-forge", `kubernetes-helm=${version}`]);
 }
 
 /** Rejects with what Helm printed. It reaches no cluster but that of `kubeconfig`. */
 export async function helm(words: readonly string[], values?: object, kubeconfig = "/dev/null"): Promise<string> {
   const env = { HOME: prefix, KUBECONFIG: kubeconfig };
-  const running = promisify(execFile)(program, [...words, ...(values ? ["--values=-"] : [])], { env });
+  const running = promisify(execFile)(helmProgram, [...words, ...(values ? ["--values=-"] : [])], { env });
   running.child.stdin?.end(values && JSON.stringify(values));
   return (await running).stdout;
 }

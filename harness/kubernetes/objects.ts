@@ -11,13 +11,6 @@ export interface KubernetesObject {
   readonly data?: Readonly<Record<string, string>>;
 }
 
-export interface Probe {
-  readonly httpGet: { readonly path: string; readonly port: string };
-  readonly periodSeconds?: number;
-  readonly timeoutSeconds?: number;
-  readonly failureThreshold?: number;
-}
-
 export interface Container {
   readonly image: string;
   readonly command?: readonly string[];
@@ -30,10 +23,7 @@ export interface Container {
     };
   }[];
   readonly envFrom?: readonly { readonly secretRef: { readonly name: string } }[];
-  readonly ports: readonly { readonly name: string; readonly containerPort: number }[];
   readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[];
-  readonly livenessProbe: Probe;
-  readonly readinessProbe: Probe;
 }
 
 export interface PodSpec {
@@ -49,7 +39,6 @@ export interface StatefulSet extends KubernetesObject {
   readonly spec: {
     readonly replicas: number;
     readonly serviceName: string;
-    readonly minReadySeconds?: number;
     readonly template: { readonly spec: PodSpec };
   };
 }
@@ -93,7 +82,7 @@ export function dataOf(
 /** A container's variables, as the kubelet expands them. */
 export function environmentOf(
   { env, envFrom = [] }: Container,
-  pod: { readonly name: string; readonly namespace: string; readonly annotations?: ReadonlyMap<string, string> },
+  pod: { readonly name: string; readonly namespace: string },
   objects: readonly KubernetesObject[],
 ): Record<string, string> {
   const variables = Object.fromEntries(envFrom.flatMap(({ secretRef }) => dataOf(objects, "Secret", secretRef.name)));
@@ -101,7 +90,6 @@ export function environmentOf(
     ["metadata.name", pod.name],
     ["metadata.namespace", pod.namespace],
   ]);
-  for (const [key, value] of pod.annotations ?? []) fields.set(`metadata.annotations['${key}']`, value);
   for (const { name, value = "", valueFrom } of env) {
     const { fieldRef, configMapKeyRef: map } = valueFrom ?? {};
     const found = map

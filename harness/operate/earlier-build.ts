@@ -6,14 +6,15 @@ import { join } from "node:path";
 import { repository } from "../repository.js";
 
 export type Release = "004d604" | "b0a6836";
+export const release110 = "78a3b1eb";
 
 /** Laid out like this repository. */
-export function releaseDirectory(release: Release): string {
+export function releaseDirectory(release: Release | typeof release110): string {
   return join(repository, "build/earlier", release);
 }
 
 /** Takes minutes, once. */
-export function buildRelease(release: Release): void {
+export function buildRelease(release: Release | typeof release110): void {
   const directory = releaseDirectory(release);
   if (existsSync(join(directory, "built"))) return;
   mkdirSync(directory, { recursive: true });

@@ -1,35 +1,29 @@
 /**
- * `npm run soak -- chart [--sample] [--update] [--earlier DIRECTORY] [PART...]`: the Helm chart, without a container engine.
+ * `npm run soak -- chart [--sample] [--update] [--earlier DIRECTORY] [PART...]`: the Helm chart, without running its pods.
  *
  * The part `render` lints and renders it, and compares deploy/kubernetes.yaml with it; `--update` rewrites that file, and
  * `--sample` does no more. `api-server` installs it in a kube-apiserver, and `control-plane` adds the controllers and the
- * scheduler. The other parts run its pods as processes in
- * network namespaces with a mock name server, so they need Linux, `unshare`, `ip` and `tc`. All need micromamba.
+ * scheduler. All need micromamba. `npm run soak -- kubernetes` runs its pods.
  */
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { families } from "@etcd-ts/server/internal";
-import { Network } from "../../harness/cluster/network.js";
 import { checkWithApiServer } from "../../harness/kubernetes/api-server-checks.js";
 import { checkWithControlPlane } from "../../harness/kubernetes/control-plane-checks.js";
 import { chart, helm, manifestPath, plainManifest, prepareHelm, render } from "../../harness/kubernetes/helm.js";
 import { environmentOf, objectsIn, secret, statefulSetIn } from "../../harness/kubernetes/objects.js";
-import { scenarios } from "../../harness/kubernetes/scenarios.js";
 import { checkValues } from "../../harness/kubernetes/value-checks.js";
 import { refusedValues, variants } from "../../harness/kubernetes/variants.js";
-import { MockDns } from "../../harness/network/mock-dns.js";
 import { buildRelease, releaseDirectory } from "../../harness/operate/earlier-build.js";
-import { foreignPrograms, repository } from "../../harness/repository.js";
+import { repository } from "../../harness/repository.js";
 import type { SoakResult } from "../soak.js";
 
-const insideVariable = "ETCD_TS_SOAK_CHART_INSIDE";
 const lastRelease = "b0a6836";
-const parts = ["render", "api-server", "control-plane", ...Object.keys(scenarios)];
+const parts = ["render", "api-server", "control-plane"];
 
 export async function run(args: string[]): Promise<SoakResult> {
   const options = { sample: { type: "boolean" }, update: { type: "boolean" }, earlier: { type: "string" } } as const;
@@ -37,18 +31,15 @@ export async function run(args: string[]): Promise<SoakResult> {
   const chosen = values.sample || values.update ? ["render"] : positionals.length > 0 ? positionals : parts;
   if (!chosen.every((part) => parts.includes(part))) throw new Error(`the parts are ${parts.join(", ")}`);
   const earlier = values.earlier ?? releaseDirectory(lastRelease);
-  if (process.env[insideVariable] !== undefined) return runScenario(chosen[0] ?? "", earlier);
   await prepareHelm();
   if (values.update) writeFileSync(manifestPath, await plainManifest());
-  if (values.earlier === undefined && chosen.some((part) => !["render", "control-plane"].includes(part)))
-    buildRelease(lastRelease);
+  if (values.earlier === undefined && chosen.includes("api-server")) buildRelease(lastRelease);
   const totals = { passed: 0, failed: 0 };
   for (const part of chosen) {
     const check = async (): Promise<void> => {
       if (part === "render") await checkRendering();
       else if (part === "api-server") await checkWithApiServer(manifestOf(earlier));
-      else if (part === "control-plane") await checkWithControlPlane();
-      else runInNamespaces(part, earlier);
+      else await checkWithControlPlane();
     };
     const error = await check().catch(String);
     console.log(error === undefined ? `ok ${part}` : `FAILED ${part}: ${error}`);
@@ -141,52 +132,5 @@ async function checkAsDependency(): Promise<void> {
     assert.deepEqual(await objects(false), []);
   } finally {
     rmSync(parent, { recursive: true });
-  }
-}
-
-/** With its own process ids, so that no pod outlives the run. */
-function runInNamespaces(scenario: string, earlier: string): void {
-  const script = `ip link set lo up && mount -t tmpfs tmpfs /run && exec "$@"`;
-  const namespaces = ["--map-root-user", "--mount", "--net", "--pid", "--mount-proc", "--kill-child"];
-  const soak = [...process.argv.slice(0, 2), "chart", `--earlier=${earlier}`, scenario];
-  const { status } = spawnSync("unshare", [...namespaces, "sh", "-c", script, "sh", ...soak], {
-    stdio: "inherit",
-    env: { ...process.env, [insideVariable]: readlinkSync("/proc/self/ns/net") },
-  });
-  assert.equal(status, 0, "see above");
-}
-
-async function runScenario(name: string, earlier: string): Promise<SoakResult> {
-  // What follows changes the network's settings, which must not be the machine's.
-  assert.notEqual(readlinkSync("/proc/self/ns/net"), process.env[insideVariable]);
-  const directory = mkdtempSync(join(tmpdir(), "etcd-chart-"));
-  mkdirSync(join(directory, "volumes"));
-  const network = Network.create();
-  const nameServer = network.ownAddress;
-  const dns = await MockDns.start(53, nameServer);
-  const imageOf = (build: string): string =>
-    statefulSetIn(objectsIn(manifestOf(build))).spec.template.spec.containers[0].image;
-  const images = {
-    [imageOf(repository)]: join(repository, "bin"),
-    [imageOf(earlier)]: join(earlier, "bin"),
-    "go-etcd": foreignPrograms,
-  };
-  let steps = 0;
-  const passed = (step: string): void => console.log(`  ${++steps}. ${step}`);
-  try {
-    await scenarios[name]?.({
-      network,
-      dns,
-      nameServer,
-      directory,
-      images,
-      earlierManifest: manifestOf(earlier),
-      passed,
-    });
-    rmSync(directory, { recursive: true });
-    return { passed: steps, failed: 0 };
-  } catch (error) {
-    console.log(`  ${error}\n  The pods' logs are in ${directory}`);
-    return { passed: steps, failed: 1 };
   }
 }

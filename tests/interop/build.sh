@@ -10,6 +10,7 @@
 #   build.sh prometheus   besides, Debian's promtool, and etcd's own alert rules and dashboard as JSON: prometheus/
 #   build.sh otlp         besides, the OpenTelemetry collector's receiver of traces, of otlp/go.mod: otlp
 #   build.sh proxies      besides, Debian's haproxy and nginx: proxies/
+#   build.sh containerd   besides, Debian's containerd, runc, network plugins and nft, for a kubelet: containerd/
 #   build.sh chromium     besides, Debian's browser for the tests of the console; installed, so it needs root
 #   build.sh fuse         besides, the file system with a bad sector: bad-sector; installs libfuse, so it needs root
 set -eu
@@ -73,6 +74,23 @@ unpack_proxies() {
   mkdir -p "$bin/proxies"
   find "$work/root" -name 'lib*.so.*' -exec cp -P {} "$bin/proxies/" \;
   cp "$work/root/usr/sbin/haproxy" "$work/root/usr/sbin/nginx" "$bin/proxies/"
+  rm -rf "$work"
+}
+
+unpack_containerd() {
+  if [ -d "$bin/containerd" ]; then
+    return
+  fi
+  packages="containerd runc containernetworking-plugins nftables"
+  apt-cache show containerd >/dev/null 2>&1 || apt-get update >/dev/null
+  # shellcheck disable=SC2086 # One argument for each package.
+  libraries=$(apt-get install --simulate --no-install-recommends $packages | sed -n 's/^Inst \(lib[^ ]*\) (.*/\1/p')
+  # shellcheck disable=SC2086
+  extract_packages $packages $libraries
+  mkdir "$work/libraries"
+  find "$work/root" -name 'lib*.so.*' -exec cp -P {} "$work/libraries/" \;
+  mv "$work/libraries" "$work/root/"
+  mv "$work/root" "$bin/containerd"
   rm -rf "$work"
 }
 
@@ -158,6 +176,7 @@ for part in "$@"; do
   case $part in
   debian) unpack_debian ;;
   proxies) unpack_proxies ;;
+  containerd) unpack_containerd ;;
   chromium) install_chromium ;;
   fuse) build_fuse ;;
   3.6) build_line_before ;;
