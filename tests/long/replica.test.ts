@@ -38,7 +38,9 @@ async function start(flags = [room], voters = 1, voterFlags = [room]) {
 
 const logOf = (member) => readFileSync(member.logFile, "utf8");
 const readiness = async (member) => (await member.get("/readyz"))?.status;
-const doctor = async ({ endpoint }) => (await etcdctl(endpoint, ["doctor"])).out;
+/** With the default timeout, for which doctor waits on a member that refuses gRPC. */
+const doctor = async ({ endpoint }) =>
+  (await etcdctl(endpoint, ["doctor"], "", { environment: { ETCDCTL_ENDPOINTS: endpoint } })).out;
 const alarmsOf = async ({ client }) => (await client.maintenance.alarmList()).alarms;
 const lagOf = async (member) =>
   Number(/^etcd_ts_replica_lag_seconds (\S+)/m.exec((await member.get("/metrics")).body)![1]);
