@@ -32,7 +32,7 @@ const earlierArchive = join(output, `etcd-ts-1.1.0-${system}.tar.gz`);
 const skippedStatus = 77;
 
 export async function run(args: string[]): Promise<SoakResult> {
-  const options = { jobs: { type: "string", default: "4" }, archive: { type: "string" } } as const;
+  const options = { jobs: { type: "string", default: "2" }, archive: { type: "string" } } as const;
   const { values, positionals } = parseArgs({ args, options, allowPositionals: true });
   const names = Object.keys(procedures);
   const chosen = positionals.length > 0 ? [...new Set(positionals)] : names;
