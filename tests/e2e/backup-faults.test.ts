@@ -1,7 +1,7 @@
 /** Backups whose files are lost or damaged, and stores and clusters that refuse a step. */
 
 import { createHash } from "node:crypto";
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import {
@@ -156,6 +156,8 @@ test.each([
       const scratch = await backups.scratch();
       const saved = () => readdirSync(scratch).find((name) => name.startsWith("snapshot-"));
       await expect.poll(saved).toBeDefined();
+      // A whole snapshot is pages and their SHA-256. Until then, the download would overwrite the damage.
+      await expect.poll(() => statSync(join(scratch, saved()!)).size % 512).toBe(32);
       harm(join(scratch, saved()!));
       await client.kv.put("a", "2");
       outage.mockRestore();

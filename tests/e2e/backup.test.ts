@@ -254,6 +254,7 @@ describe("histories", () => {
     await backUp();
     const status = await subject.client.maintenance.status();
     const learner = {
+      servesClients: async () => false,
       maintenance: {
         status: async () => ({ ...status, isLearner: true, header: { ...status.header, memberId: 2n } }),
         snapshot: () => earlier,

@@ -3,7 +3,7 @@ import { memberProbe } from "./probe.js";
 
 test("a member that can read is not ready before its client ports serve", async () => {
   let isServing = false;
-  const probe = memberProbe({ linearizableRead: (done) => done(undefined) }, () => isServing);
+  const probe = memberProbe({ learner: {}, linearizableRead: (done) => done(undefined) }, () => isServing);
   expect(await probe.linearizableRead()).toBe("the member does not serve clients yet");
   expect(await probe.serializableRead()).toBeUndefined();
   isServing = true;
