@@ -32,6 +32,18 @@ test("a member that does not know the new one yet does not keep it from joining"
   expect([self.name, clusterId]).toEqual(["m3", 0xabcn]);
 });
 
+test("a learner is not asked for its version if a voter responds, because it may be frozen", async () => {
+  const { network, logger } = env({ m1: all, m2: all });
+  const asked = [];
+  const post = (request) => {
+    asked.push(request.url);
+    return network.post(request);
+  };
+  await joinCluster({ network: { post }, logger }, configured, options);
+  expect(asked).toEqual(["http://m1:2380/members", "http://m2:2380/downgrade/enabled", "http://m2:2380/version"]);
+  expect((await joinCluster(env({ m1: all }), configured, options)).self.name).toBe("m3");
+});
+
 test("when none knows it, the reason is what the first one told", async () => {
   const unequal = "member count is unequal";
   await expect(joinCluster(env({ m1: old, m2: old }), configured, options)).rejects.toThrow(unequal);

@@ -149,8 +149,12 @@ async function nameIn(env: Env, configured: InitialCluster, { id, peerUrls }: Me
   );
 }
 
-/** At least one of the others must say a cluster version that this member can run at, and none another. */
-async function isCompatible(env: Env, others: readonly Member[]): Promise<boolean> {
+/**
+ * At least one of the others must say a cluster version that this member can run at, and none another. A learner is
+ * asked only if no voter responds, because each one that is frozen would delay the start by a timeout.
+ */
+async function isCompatible(env: Env, members: readonly Member[]): Promise<boolean> {
+  const others = members.toSorted((a, b) => Number(a.isLearner) - Number(b.isLearner));
   const [, minorText = "0"] = serverVersion.split(".");
   // During a downgrade, only members of the target version may join.
   const urls = others.flatMap(({ peerUrls }) => peerUrls);
@@ -159,6 +163,7 @@ async function isCompatible(env: Env, others: readonly Member[]): Promise<boolea
   const lowest = isGoingDown ? minor : 0;
   let isKnown = false;
   for (const member of others) {
+    if (member.isLearner && isKnown) break;
     const body = await askAny(env, member.peerUrls, "/version");
     const version = /"etcdcluster"\s*:\s*"(\d+)\.(\d+)\./.exec(body ?? "");
     if (version === null) continue;
