@@ -53,6 +53,17 @@ test("a voter waits for nobody, and no learner begins until the voters are serve
   expect(await after(1000)).toBe("begin 2");
 });
 
+test("a voter whose transfers fail again and again does not keep a learner waiting", async () => {
+  const { ask, after } = setUp();
+  const voter = ask(8, "voter");
+  ask(1);
+  expect(await after(1050)).toBe("begin 8");
+  voter.end(false);
+  expect(await after(1)).toBe("begin 1");
+  ask(8, "voter");
+  expect(await after(0)).toBe("begin 8");
+});
+
 test("a learner that is promoted stops waiting, and an obsolete request never begins", async () => {
   const { ask, after } = setUp();
   const [first, promoted, obsolete] = [ask(1), ask(2), ask(3)];

@@ -97,7 +97,11 @@ export class SnapshotQueue {
 
   #sendToVoter(request: SnapshotRequest): void {
     this.#toVoters++;
-    void request.begin().ended.then(() => this.#toVoters--);
+    void request.begin().ended.then(() => {
+      this.#toVoters--;
+      // After a failure the voter's next request may come before the timer.
+      this.#check();
+    });
   }
 
   #sendToLearner(request: SnapshotRequest): void {
