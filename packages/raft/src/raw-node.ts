@@ -364,9 +364,12 @@ export class RawNode {
     this.#raft.step(createMessage({ type: MessageType.unreachable, from: id }));
   }
 
-  /** Reports how sending a snapshot to `id` ended. Without such a report nothing is sent to `id` until it responds. */
-  reportSnapshot(id: NodeId, outcome: "finish" | "failure"): void {
-    this.#raft.step(createMessage({ type: MessageType.snapStatus, from: id, reject: outcome === "failure" }));
+  /**
+   * Reports how sending a snapshot to `id` ended. Without such a report nothing is sent to `id` until it responds. Give
+   * `index` if a newer snapshot was sent than the one in Raft's message; etcd-io/raft has no such argument.
+   */
+  reportSnapshot(id: NodeId, outcome: "finish" | "failure", index = 0): void {
+    this.#raft.step(createMessage({ type: MessageType.snapStatus, from: id, reject: outcome === "failure", index }));
   }
 
   /**

@@ -210,9 +210,13 @@ function handleHeartbeatResp(raft: Raft, progress: Progress, { context }: Messag
   if (position !== undefined) confirmReads(raft, progress.id, position);
 }
 
-function handleSnapStatus(raft: Raft, progress: Progress, { reject }: Message): void {
+function handleSnapStatus(raft: Raft, progress: Progress, { reject, index }: Message): void {
   if (progress.state !== "snapshot") return;
   if (reject) progress.pendingSnapshot = 0;
+  else if (progress.pendingSnapshot + 1 < raft.log.firstIndex() && index <= raft.log.committed) {
+    // A probe at a compacted index would begin another snapshot while the follower installs this one.
+    progress.pendingSnapshot = Math.max(progress.pendingSnapshot, index);
+  }
   progress.becomeProbe();
   raft.logger.debug(
     `${raft.name} snapshot ${reject ? "failed" : "succeeded"}, resumed sending replication messages ` +

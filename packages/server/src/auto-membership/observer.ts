@@ -148,12 +148,14 @@ export class Observer {
     const isConnected = isActive || this.#peers.connectedSince(id) !== undefined;
     // Any web server responds with 404, so that shows a member without `--join` only while Raft is connected to it.
     const responds = status !== undefined || (contact !== undefined && isConnected);
+    // A replica may work although the leader's requests do not reach it, or time out on a saturated link.
+    const isFollowingLearner = member.membership.member(id)?.isLearner === true && member.hasHeardFrom(id);
     const match = member.raftStatus().progress.find((each) => each.id === id)?.match ?? 0;
     const keepsUp = isConnected && match > 0 && match >= this.#expectedIndex;
     return {
       healthySince: responds && keepsUp && status?.isQuarantined !== true ? healthySince : undefined,
       // A member with another token gives no status, but it takes part in Raft.
-      silentSince: !responds && !isActive ? silentSince : undefined,
+      silentSince: !responds && !isActive && !isFollowingLearner ? silentSince : undefined,
       status,
     };
   }

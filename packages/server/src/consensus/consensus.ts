@@ -234,8 +234,8 @@ export class Consensus {
     this.#loop.reportUnreachable(id);
   }
 
-  reportSnapshot(id: bigint, outcome: "finish" | "failure"): void {
-    this.#loop.reportSnapshot(id, outcome);
+  reportSnapshot(id: bigint, outcome: "finish" | "failure", index?: number): void {
+    this.#loop.reportSnapshot(id, outcome, index);
   }
 
   /** Keeps the raft log as it is until the returned function is called: a follower will need it after its snapshot. */

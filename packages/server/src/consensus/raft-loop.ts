@@ -339,8 +339,8 @@ export class RaftLoop {
     this.poke();
   }
 
-  reportSnapshot(id: NodeId, outcome: "finish" | "failure"): void {
-    this.#raft.reportSnapshot(id, outcome);
+  reportSnapshot(id: NodeId, outcome: "finish" | "failure", index?: number): void {
+    this.#raft.reportSnapshot(id, outcome, index);
     this.poke();
   }
 

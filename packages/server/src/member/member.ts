@@ -475,7 +475,7 @@ export class Member {
   }
 
   /** Reports whether a snapshot has reached the member `id`. */
-  reportSnapshot(id: bigint, outcome: "finish" | "failure"): void {
-    this.#consensus.reportSnapshot(id, outcome);
+  reportSnapshot(id: bigint, outcome: "finish" | "failure", index?: number): void {
+    this.#consensus.reportSnapshot(id, outcome, index);
   }
 }

@@ -102,6 +102,7 @@ export class SnapshotSender {
     const ended = beginSnapshot(metrics.snapshotSent, clock);
     const patience = new Patience(clock, { silenceMsMax: this.#ports.silenceMsMax, bytesPerMsMin });
     let progressedAtMs: number | undefined;
+    let isAbandoned = false;
     const hasArrived = this.#withImage(member, url, async (image, type) => {
       const standing = await member.quarantine.data.copyingTo(message.to);
       logger.log("info", "sending database snapshot", { "snapshot-index": image.index, "remote-peer-id": to, type });
@@ -116,23 +117,27 @@ export class SnapshotSender {
       const sent =
         type === leafStreamType ? withMessageDigest(member.digest, frame, pieces) : withDigest(member.digest, pieces);
       await this.#post(url, { ...sent, headers: { ...sent.headers, ...standingHeaders(standing) } }, patience, type);
+      return image.index;
     })
       .finally(() => patience.end())
       .then(
-        () => {
+        (index) => {
           status.activate();
           ended("success");
           this.#loggedFailures.delete(status);
           logger.log("info", "sent database snapshot", { "remote-peer-id": to });
           // The follower may still be left behind while it gets what was written meanwhile.
           this.#repeatsUntilMs.set(message.to, clock.now() + 2 * (clock.now() - beganMs) + releaseDelayMs);
-          member.reportSnapshot(message.to, "finish");
+          member.reportSnapshot(message.to, "finish", index);
           clock.setTimer(releaseDelayMs, release);
           return true;
         },
         (error: unknown) => {
-          picker.unreachable(url);
-          status.deactivate("post database snapshot", String(error));
+          // An abandoned learner is slow, but it is connected.
+          if (!isAbandoned) {
+            picker.unreachable(url);
+            status.deactivate("post database snapshot", String(error));
+          }
           metrics.sentFailures++;
           ended("failure");
           this.#logFailure(message.to, status, String(error));
@@ -142,7 +147,11 @@ export class SnapshotSender {
           return false;
         },
       );
-    return { ended: hasArrived, progressedAtMs: () => progressedAtMs, abandon: (reason) => patience.abandon(reason) };
+    const abandon = (reason: string): void => {
+      isAbandoned = true;
+      patience.abandon(reason);
+    };
+    return { ended: hasArrived, progressedAtMs: () => progressedAtMs, abandon };
   }
 
   #logFailure(follower: bigint, status: PeerStatus, error: string): void {
@@ -169,8 +178,8 @@ export class SnapshotSender {
   async #withImage(
     member: SendingMember,
     url: string,
-    use: (image: SentImage, type: string) => Promise<void>,
-  ): Promise<void> {
+    use: (image: SentImage, type: string) => Promise<number>,
+  ): Promise<number> {
     const { network, local, compression, silenceMsMax } = this.#ports;
     if (compression !== undefined) {
       const request = { url: `${url}/raft/snapshot`, headers: requestHeaders(local), timeoutMs: silenceMsMax };

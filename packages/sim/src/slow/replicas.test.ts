@@ -5,6 +5,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { type Node, peerUrlOf } from "../cluster.js";
 import type { Overrides } from "../options.js";
 import { lagging, regressionOverrides } from "../regression/recorded-runs.js";
+import { quietDisk } from "../sim-disk.js";
 import { SimNetworkFabric } from "../sim-network.js";
 import { Scenario } from "../testing/scenario.js";
 
@@ -12,13 +13,14 @@ afterEach(() => vi.restoreAllMocks());
 
 /** Notes the hosts to which snapshots begin. The receivers in `hung` show signs of life, and take nothing. */
 function watchSnapshots(scenario: () => Scenario) {
-  const snapshots = { begun: [] as string[], hung: new Set<string>(), running: 0, runningMax: 0 };
+  const snapshots = { begun: [] as string[], hung: new Set<string>(), running: 0, runningMax: 0, fail: () => {} };
   const { connect } = SimNetworkFabric.prototype;
   vi.spyOn(SimNetworkFabric.prototype, "connect").mockImplementation(function (this: SimNetworkFabric, ...args) {
     const network = connect.apply(this, args);
     const hang: typeof network.post = ({ body, signal, onSign }) =>
       new Promise((_resolve, reject) => {
         void body[Symbol.asyncIterator]().next();
+        snapshots.fail = () => reject(new Error("connection reset"));
         signal.addEventListener("abort", () => reject(signal.reason));
         const showLife = () => {
           onSign();
@@ -95,6 +97,8 @@ test("replicas that take nothing delay no voter, and another replica only for a 
   expect(snapshots.begun.slice(1)).toEqual([follower.name]);
   await scenario.until("the next replica's turn", 31_000, () => snapshots.begun.length === 3);
   expect(new Set(snapshots.begun).size).toBe(3);
+  const abandoned = replicas.find(({ name }) => name === snapshots.begun[0]);
+  expect(leader.member.connections.isActive(abandoned.member.memberId)).toBe(true);
 });
 
 test("--join keeps a replica that starts late or restarts, and replaces a dead voter beside it", async () => {
@@ -134,4 +138,39 @@ test("a frozen replica does not delay the start of a voter, and is not its sourc
   follower.wasDamaged = true;
   follower.member.quarantine.damaged(new Error("a row has failed its checksum"));
   await scenario.until("the voter is repaired", 2000, () => follower.member.quarantine.finding === undefined);
+});
+
+test("a replica that has waited for its turn needs one snapshot, however much was written meanwhile", async () => {
+  const { scenario, cluster, leader, snapshots, add, addHung, stop, write } = await start({ members: 1, replicas: 2 });
+  const [first, second] = [await addHung("r1"), await add("r2")];
+  cluster.boot(first);
+  await scenario.until("a snapshot", 5000, () => snapshots.begun.length > 0);
+  cluster.boot(second);
+  await scenario.run(1000);
+  stop(second);
+  await scenario.run(2500);
+  // Nothing holds the leader's log once the first transfer has ended.
+  stop(first);
+  snapshots.fail();
+  await write();
+  // It responds to heartbeats while it installs the snapshot.
+  second.diskFaults = { ...quietDisk, latencyMs: 100 };
+  cluster.boot(second);
+  await scenario.until("the replica serves", 20_000, () => second.serving);
+  expect(snapshots.begun).toEqual(["r1", "r2"]);
+  expect(leader.member.connections.isActive(second.member.memberId)).toBe(true);
+});
+
+test("--join keeps a replica that responds to heartbeats, although the leader cannot dial it", async () => {
+  const { scenario, cluster, leader, add } = await start({ join: "urls", replicas: 1 });
+  const replica = await add("r1");
+  cluster.boot(replica);
+  await scenario.until("the replica serves", 5000, () => replica.serving);
+  const id = replica.member.memberId;
+  cluster.fabric.reject(leader.machine.host, replica.machine.host);
+  await scenario.run(4000);
+  expect(leader.member.membership.isRemoved(id)).toBe(false);
+  expect(await scenario.get(replica)).toMatchObject({ kind: "ok" });
+  scenario.vanish(replica);
+  await scenario.until("the dead replica is removed", 30_000, () => leader.member.membership.isRemoved(id));
 });
