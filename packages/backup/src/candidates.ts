@@ -18,9 +18,9 @@ export interface Candidate extends EndFacts {
   readonly header: FileHeader | undefined;
   /** The header of the last full backup, whose sample of keys is a fresh one. */
   readonly fullHeader: FileHeader | undefined;
-  /** What is known without a snapshot. A history that is closed to the writer counts as contradicted. */
+  /** What is known without a snapshot. If `judgeCandidate` has closed the history, this is a contradiction. */
   readonly known: Finding;
-  /** The ids of the histories that it descends from, if it is in the line of succession. */
+  /** The ids of the histories that it descends from. The list is empty unless it is in line (see `lineOf`). */
   readonly supersedes: readonly string[];
 }
 
@@ -32,7 +32,7 @@ export interface Survey {
   readonly candidates: readonly Candidate[];
 }
 
-/** What a writer knows of a history that has its cluster's id. */
+/** What a writer knows of a history that has its cluster's id. `isForced` and `isRepeated` describe the `Writer`. */
 export interface CandidateFacts {
   readonly id: string;
   readonly isForced: boolean;
@@ -42,11 +42,14 @@ export interface CandidateFacts {
   /** This one descends from the member's last history in that way. */
   readonly isBranchOfLast: boolean;
   readonly isInLine: boolean;
-  /** It was begun for lack of proof, and set aside because the cluster went on in the current history. */
+  /** A writer that could not prove the current history began this one, but the current history has gone on since. */
   readonly isDiscarded: boolean;
 }
 
-/** These rules come before any comparison, because a restored or forced cluster can have the same data as its original. */
+/**
+ * The writer continues only an `open` history. A `closed` one can still be the predecessor of a new history, and an `ignored` one
+ * cannot. These rules come before any comparison, because a restored or forced cluster can have the same data as its original.
+ */
 export function judgeCandidate(facts: CandidateFacts): Verdict<"closed" | "ignored" | "open"> {
   if (facts.isForced) return verdict("closed", "the cluster was started with --force-new-cluster");
   if (facts.isOriginalOfLast) return verdict("ignored", "it belongs to the original of the member's cluster");
@@ -60,7 +63,7 @@ export interface OrderFacts {
   /** Another candidate descends from it, and is in the line of succession. */
   readonly isSuperseded: boolean;
   readonly isDiscarded: boolean;
-  /** Its origin is neither lost proof nor a fork, and it is not in the line of succession. */
+  /** It is not in line, and its cause is neither `proof` nor `fork`. */
   readonly mayBeDrill: boolean;
   /** It has revisions beyond both its own first backup and the current history. */
   readonly hasOwnRevisions: boolean;
@@ -161,7 +164,7 @@ export function isOpen({ known }: Candidate): boolean {
 
 type Trial = Lineage & { readonly candidate: Candidate };
 
-/** `best` is the candidate that the member belongs to, or else the first one that nothing contradicts. */
+/** `first` is the first candidate. `best` is the one that the member belongs to, or else the first that nothing contradicts. */
 export async function tryInOrder(
   candidates: readonly Candidate[],
   lineageOf: (candidate: Candidate) => Promise<Lineage>,

@@ -57,8 +57,8 @@ export async function findFoundingBackup(repository: Repository, choice: Foundin
   // The files after a chosen time or revision do not matter, and may differ from founder to founder.
   const index =
     (choice.revision ?? time) === undefined ? lastFileOf(chain).origin?.index : (point.index ?? lastIndexOf(point));
-  // The fingerprint goes into the cluster id, and so into the names of files, which must not depend on encrypted data. Other
-  // backups reveal more than their hash anyway, and keep the fingerprint that founders of 1.0.0 compute.
+  // The fingerprint goes into the cluster id, and so into the names of files, which must not depend on encrypted data. Backups
+  // without a keyed proof reveal more than their hash anyway, so they keep the fingerprint that founders of 1.0.0 compute.
   const isSecret = (await repository.headerOf({ ...chain.full, kind: "full" }))?.keyedProof !== undefined;
   const facts = [
     history.id,

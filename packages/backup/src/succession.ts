@@ -16,9 +16,11 @@ import { type Verdict, verdict } from "./verdict.js";
 import type { Provenance, Writer } from "./writer.js";
 
 /**
- * What happens when the member continues none of a directory's histories: the backup is refused, begins a new history
- * if the directory has backups of the same cluster id, or begins one in any case. `unless-proven` is `allow` for a member
- * that may have been restored: keys from before a compaction are not enough to continue a history.
+ * Whether a member that continues none of the store's histories may begin a new one.
+ * - `same-cluster`: it may if the store is empty or has backups of its cluster id.
+ * - `refuse`: the same, except that it may not if its data contradicts those backups.
+ * - `allow`: it always may.
+ * - `unless-proven`: it always may. It may also have been restored, so keys from before a compaction prove no history.
  */
 export type NewHistoryPolicy = "refuse" | "same-cluster" | "allow" | "unless-proven";
 
@@ -58,19 +60,19 @@ export function policyFor(
 
 export interface OriginFacts {
   readonly hasForked: boolean;
-  /** What leads to a predecessor: a forced start, a history that nothing contradicts, or the note of a restore. */
+  /** Why the history has a predecessor. `proof` means that the member can neither prove nor rule out that history. */
   readonly event: "force" | "proof" | "restore" | "none";
   readonly isPredecessorInLine: boolean;
-  /** Since the record was written, a member with this cluster id has begun a history with the cause `other`. */
+  /** Since the current history was recorded, an emptied cluster with this id has begun a history. */
   readonly wasEmptied: boolean;
-  /** Older keys, the member's own note or its journal speak for the history that nothing contradicts. */
+  /** The member has older keys of the predecessor, has written it last, or has its last position in the journal. */
   readonly isProbable: boolean;
   readonly isMember: boolean;
 }
 
 export function judgeOrigin({ event, ...facts }: OriginFacts): Verdict<Cause> {
   if (facts.hasForked) return verdict("fork", "another cluster has written to the member's history");
-  // A member reports that its history is not current. Nobody may read what a timer prints, so there a restore has to refuse.
+  // `other` lets restores go on, because `doctor` warns of a member. Nothing warns of a client, so `unknown` makes them refuse.
   if (event === "none" && facts.isMember) return verdict("other", "the cluster was emptied, or is another one");
   if (event === "none") return verdict("unknown", "a client cannot know where the cluster comes from");
   if (!facts.isPredecessorInLine) return verdict("unknown", "the predecessor is not in the line of succession");
@@ -110,7 +112,7 @@ export async function recordOrigin(
   const { predecessor: restored, predecessorRevision: revision, predecessorMark } = writer;
   await writeFirstRecord(repository, found.standing, signal);
   if (found.histories.some(({ id }) => id === history)) return;
-  // The only history needs no origin. Its files may later be copied into the store that has the predecessor.
+  // A store's first history needs no origin. A restore is still noted, in case the files are later copied to the predecessor's store.
   if (found.histories.length === 0) {
     if (restored !== undefined) await repository.recordSuccession(history, restored, signal, revision);
     return;

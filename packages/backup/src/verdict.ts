@@ -2,7 +2,8 @@
  * Each decision about a history has three steps. One function reads the store or the member into a record of facts. A pure
  * function named `judge…` turns the facts into a verdict. The caller acts on the verdict.
  *
- * docs/internals/backup-choice.md has a table for each `judge…` function, with one row for each `return`.
+ * docs/internals/backup-choice.md has a table for each `judge…` function, with one row for each `return`. It also
+ * defines the words of these files, such as record, origin, newcomer, set aside and in line.
  */
 
 export interface Verdict<Kind extends string> {

@@ -10,7 +10,7 @@ export interface Provenance {
   readonly predecessor?: string | undefined;
   /** The revision of `predecessor` that was restored. */
   readonly predecessorRevision?: number | undefined;
-  /** The `mark` of the restore point. */
+  /** How far `predecessor` had come at the time of the restore. */
   readonly predecessorMark?: Mark | undefined;
   /** The history that the member has last backed this data directory up into. */
   readonly lastHistory?: string | undefined;

@@ -35,7 +35,7 @@ export interface ContinuousOptions extends Provenance {
   readonly keptMs: number;
   /** Nobody has chosen `keptMs`. The store's recorded retention applies then, and `keptMs` only if this is its only writer. */
   readonly isKeptMsDefault?: boolean | undefined;
-  /** Default: `same-cluster`. `always` applies until a history has been begun. */
+  /** Default: `same-cluster`. `unless-proven` applies only until the backup has found or begun its history, and `allow` after that. */
   readonly newHistory?: NewHistoryPolicy | undefined;
   /** Whether another member leads by now. That one begins a history if the cluster needs one. */
   isDeposed?(): boolean;

@@ -1,6 +1,6 @@
 /**
- * What the writer of a history does beside its backups. It stores signs of life, and reviews the store: the writer of the current
- * history sets newcomers aside, and the writer of a successor takes over when its predecessors have fallen silent.
+ * What the writer of a history does beside its backups. It stores signs of life, and reviews the store. The writer of the current
+ * history sets newer histories aside, so that they block no restore. A successor's writer takes over when its predecessors are silent.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -85,7 +85,7 @@ export interface RivalFacts {
 }
 
 export function judgeRival(facts: RivalFacts): Verdict<"set-aside" | "leave"> {
-  // A sign of life may have settled it already. A copy of the store can miss that overwrite, but not a new object.
+  // It is set aside even if the original's sign of life has settled it, because a copy of the store can miss that overwrite.
   if (facts.isRestoredOrForced) return verdict("set-aside", "the original is alive");
   if (!facts.isNewcomer) return verdict("leave", "it is settled");
   if (facts.isFork) return verdict("leave", "nothing shows which of the two clusters is the original");

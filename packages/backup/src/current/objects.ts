@@ -69,7 +69,7 @@ export interface SignOfLife {
   readonly writer: string;
   /** Whether the writer goes on showing life, as a single backup does not. */
   readonly isRepeated: boolean;
-  /** The cluster had no later revision at this Unix time in milliseconds. No choice of a history depends on the time. */
+  /** The cluster had no later revision at `timeMs`, a Unix time. No choice of a history depends on that time. */
   readonly revision: number;
   readonly timeMs: number;
 }

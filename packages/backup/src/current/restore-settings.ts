@@ -17,7 +17,7 @@ export interface RestoreSettings {
 export type SettingsFault = "restore-choice" | "restore-store" | "restore-identity";
 
 /** A copy of the store may be as far behind as `doctor` lets the backup be. */
-const replicaLagMsMax = 60_000;
+const copyLagMsMax = 60_000;
 
 export class SettingsCheck {
   readonly #repository: Repository;
@@ -50,6 +50,6 @@ export class SettingsCheck {
     const now = performance.now();
     if (this.#awaited === undefined || !isLater(this.#awaited.file, other.newest))
       this.#awaited = own && { file: own.newest, since: now };
-    return now - (this.#awaited?.since ?? now) <= replicaLagMsMax;
+    return now - (this.#awaited?.since ?? now) <= copyLagMsMax;
   }
 }

@@ -42,6 +42,7 @@ export interface HistoryFacts {
   readonly laterRevisions: "none" | "same-cluster" | "restored-or-forced";
 }
 
+/** A history is settled if something shows that it has not taken the current one's place. Until then it is a newcomer. */
 export function judgeHistory(facts: HistoryFacts): Verdict<"undecided" | "newcomer" | "ahead" | "not-current"> {
   const isSettled = facts.isListed || facts.isSetAside || facts.isUnrelated || facts.hasOriginalLived;
   if (!facts.isRecordIntact) return verdict("undecided", "the record is damaged");

@@ -155,8 +155,8 @@ export class AutoMembership {
       this.#isForcing = await decideOnForce(this.#parts);
     }
     // With either flag the operator has chosen these files, which overrides whatever was recorded.
-    const isForced = this.#isForcing || (files === "log" && config.unsafeRejoin);
-    if (decision?.hasStarted === false && !isForced) return this.#openFirstTime(ports, decision, { isResumed: true });
+    const keepsFiles = this.#isForcing || (files === "log" && config.unsafeRejoin);
+    if (decision?.hasStarted === false && !keepsFiles) return this.#openFirstTime(ports, decision, { isResumed: true });
     if (files === "none")
       return this.#enter(ports, { isEmpty: true, agreed: record?.kind === "agreed" ? record : undefined });
     if (files === "leftovers") {
@@ -164,18 +164,18 @@ export class AutoMembership {
       if (config.walDir !== undefined) await makeLogDirectory(env.disk, config.walDir);
       return this.#enterAgain(ports, "its write-ahead log is missing");
     }
-    if (record?.kind === "removed" && record.finding !== undefined && !isForced) {
+    if (record?.kind === "removed" && record.finding !== undefined && !keepsFiles) {
       return this.#enterAgain(ports, record.finding, record);
     }
-    if (record !== undefined && isForced) await removeRecord(env.disk, config.dataDir);
+    if (record !== undefined && keepsFiles) await removeRecord(env.disk, config.dataDir);
     if (this.#isForcing) await history.begin(hex(env.random.bytes(8)));
     let opened: Opened;
     try {
-      opened = await this.#assemble(ports, isForced ? undefined : decision);
+      opened = await this.#assemble(ports, keepsFiles ? undefined : decision);
     } catch (error) {
       if (error instanceof OtherLogError && config.walDir !== undefined)
         throw new OtherLogError(error.finding, rejoinOrUnmount(config.walDir));
-      if (isForced || !hasLostRecords(error)) throw error;
+      if (keepsFiles || !hasLostRecords(error)) throw error;
       return this.#enterAgain(ports, error.message);
     }
     if (this.#isForcing) {
@@ -183,7 +183,7 @@ export class AutoMembership {
       const own = ownIdentity(this.#parts, opened, []);
       return { opened, admitted: [], hasMoved: hasMoved(own, judgeIdentity(gatherFacts(own, [], {}))) };
     }
-    return this.#check(ports, opened, isForced ? undefined : record, async () => {
+    return this.#check(ports, opened, keepsFiles ? undefined : record, async () => {
       // Whatever was recorded against the member has not held up. If nobody confirms a removal, the others may need this vote.
       if (record !== undefined && decision === undefined) await removeRecord(env.disk, config.dataDir);
     });

@@ -15,7 +15,7 @@ import { advertisedUrls, type JoinParts, listenMs } from "./parts.js";
 import { Poll } from "./poll.js";
 import { votersIn } from "./witnesses.js";
 
-/** This file is written when the flag acts, or is set while the member gets its id. A start without the flag deletes it. */
+/** This file is written when the flag acts, and when a member with the flag gets its id. A start without the flag deletes it. */
 const markerName = "JOIN.forced";
 
 export interface ForceFacts {

@@ -104,7 +104,7 @@ function isWithdrawn(own: OwnIdentity, { url, clusterId }: Superseded, contacts:
   return claim.clusterId !== clusterId || (hasTable && !listsUrl(tableOf(claim), own.advertisedUrls));
 }
 
-/** A voter is lost if its URL now leads to another cluster's member, or to a process that waits to join one. */
+/** Finds `IdentityFacts.heir`. A voter is lost to the quorum if its URL leads to another cluster's member or a waiting process. */
 function heirOf(own: OwnIdentity, others: readonly Witness[], contacts: readonly Contact[]): Witness | undefined {
   const isRemoved = own.removedIds.includes(own.id);
   const heirs = others.filter(

@@ -1,6 +1,6 @@
 /**
- * Checks the identity of a running member. In every round it sends requests to the founders and to its callers, which
- * also tells them that this member exists. It judges the member after each response, and after an unsigned report from Raft.
+ * Checks the identity of a running member. In every round it sends requests to the founders and to whoever has called it.
+ * That also tells them that this member exists. It judges the member after each response, and after an unsigned report from Raft.
  */
 
 import type { JoinMismatch, Rival } from "@etcd-ts/api/internal";
@@ -73,7 +73,7 @@ export class IdentityWatch {
 
   /**
    * Whether Raft must not get this message, because it would make a sole voter follow. Nobody else can lead or begin a term
-   * in a sole voter's cluster, so its files may be an old copy. It would then acknowledge its own entries as the leader's.
+   * in a sole voter's cluster, so its files may be an old copy. If it followed, it would take the entries that it wrote alone for the leader's.
    */
   mustIgnore(message: Message): boolean {
     const { member } = this.#running;

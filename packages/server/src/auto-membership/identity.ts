@@ -31,10 +31,10 @@ export interface IdentityFacts {
   readonly isRemovedByLeader: boolean;
   /** A peer that has removed this member. */
   readonly remover: Witness | undefined;
-  /** A peer with entries that this member's log must once have had. */
+  /** A peer with entries that cannot have been committed without this member, although its log lacks them. */
   readonly peerAhead: Witness | undefined;
   readonly place: Place;
-  /** The place is among this process's URLs. */
+  /** `place`, where the cluster expects this member, is among this process's URLs. */
   readonly isAtPlace: boolean;
   /** Requests that were sent to the place have arrived at this process in the last few seconds. */
   readonly isReachedAtPlace: boolean;
@@ -44,7 +44,7 @@ export interface IdentityFacts {
   readonly wasDuplicate: boolean;
   /** A member of another cluster that has a leader, more voters, and a member at this member's URL. */
   readonly successor: Witness | undefined;
-  /** The record of a successor, unless that has been withdrawn. */
+  /** The data directory records a `successor` that was found earlier, and no response has shown otherwise since. */
   readonly standing: Superseded | undefined;
   /** A member of another cluster that has a leader, and runs on machines without which this one has no quorum. */
   readonly heir: Witness | undefined;

@@ -31,7 +31,7 @@ export class Rivals {
     const witnesses = witnessesIn(own, contacts);
     const opponents = witnesses.filter((witness) => disputesRemoval(own, witness));
     if (opponents.length === 0) this.#dispute = undefined;
-    // Only a new response prolongs a dispute. That of a dead machine stays among the contacts until a request times out.
+    // Only a new response prolongs a dispute. A dead machine's last response stays among the contacts until a request times out.
     if (opponents.some(({ url }) => url === now.respondedUrl))
       this.#dispute = { since: this.#dispute?.since ?? clock.now(), until: clock.now() };
     // Every removal is disputed for a moment, until the removed member has lost its leader.

@@ -52,7 +52,7 @@ export async function checkAtStart<Opened extends RunningMember>(
   const isSettled = (url: string): boolean => callers.reachedUrls.includes(url) || !poll.unansweredUrls.includes(url);
   const hasHeardEnough = (): boolean => {
     const verdict = judge();
-    // A forced cluster's word is not final, because a slower peer may still vouch for this member.
+    // If the finding comes from across a forced start, it is not final: a slower peer may still vouch for this member.
     if (verdict.kind === "obsolete") return verdict.forceId === undefined;
     return storedUrlsOf(stored).every(isSettled) && witnessesIn(stored, poll.contacts).some(vouches);
   };
@@ -64,7 +64,7 @@ export async function checkAtStart<Opened extends RunningMember>(
     const [verdict, contacts, now] = [judge(), poll.contacts.map(({ url }) => url), env.clock.now()];
     if (verdict.mayRun) {
       opened.peers.requireOfCandidates(latestCommitted(stored, poll.contacts));
-      // A finding of this start has ended, so the record that it replaced holds again.
+      // This start has recorded a finding that no longer applies, so the record from before is put back.
       if (earlier !== undefined && earlier !== record)
         await (record ? writeRecord(env.disk, config.dataDir, record) : removeRecord(env.disk, config.dataDir));
       return { opened, admitted, hasMoved: hasMoved(stored, verdict) };

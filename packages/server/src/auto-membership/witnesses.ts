@@ -22,7 +22,7 @@ export interface Witness extends Claim {
   readonly table: readonly ClusterMember[];
   /** It has been started. Otherwise it is still checking its own identity. */
   readonly isRunning: boolean;
-  /** It is an intact voter and has a leader. A learner does not count, as it would not notice that its leader is gone. */
+  /** It is a voter, is not quarantined, and has a leader. A learner would not notice that its leader is gone. */
   readonly isWorkingVoter: boolean;
   readonly isSameCluster: boolean;
   /** It has another cluster id and another cluster name. */
