@@ -24,8 +24,8 @@ import { judgeLineage, type Lineage } from "./lineage.js";
 import { OpenChain } from "./open-chain.js";
 import type { Pacer } from "./pacer.js";
 import { extendedState, ProofBuilder } from "./proof.js";
-import type { ProofKeys } from "./proof-keys.js";
 import { openLastReadable, type ReadableChain, type ReadableEnd } from "./readable-chain.js";
+import type { Repository } from "./repository.js";
 import type { MemberJournal } from "./source-member.js";
 import { type Beginning, judgeBeginning, type NewHistoryPolicy } from "./succession.js";
 import { type Journal, timelineBefore, timelineSince } from "./timeline.js";
@@ -41,15 +41,11 @@ export interface SavedSnapshot {
 export interface RunOptions extends Omit<Survey, "standing"> {
   /** New files are written to this directory. */
   readonly directory: string;
-  /** Messages name the place of the histories by this text. */
-  readonly location: string;
+  readonly repository: Pick<Repository, "store" | "proofKeys" | "hasRecipientsOf">;
   readonly pacer: Pacer;
-  readonly proofKeys: ProofKeys;
   readonly isFull: boolean;
   readonly fullIntervalMs: number;
   readonly newHistory: NewHistoryPolicy;
-  /** Whether new files are encrypted as the history's last full backup is. */
-  hasRecipientsOf(history: History): boolean;
   /** Whether the caller can go on from the end of a history that the member continues. Nothing is written then. */
   canResume?(candidate: Candidate): boolean;
   /** Whether a file is written although only the Raft index has advanced, so that the member's journal continues it. */
@@ -221,7 +217,7 @@ export class BackupRun {
   }
 
   async #examine(snapshot: OpenChain, takenAt: Date): Promise<Taken | undefined> {
-    const { member } = this.#options;
+    const { member, repository } = this.#options;
     const state = await snapshot.fullState();
     const position = await snapshot.fullPosition(state);
     const journal = journalUpTo(await member.journalAfter(0), position.index);
@@ -234,13 +230,8 @@ export class BackupRun {
     }
     const isCompared = expected !== undefined;
     const capture = { snapshot, state, position, source: member.source, journal };
-    return {
-      ...capture,
-      takenAt,
-      keyHash,
-      isCompared,
-      proof: await proofOfSnapshot(capture, this.#options.proofKeys.create()),
-    };
+    const proof = await proofOfSnapshot(capture, repository.proofKeys.create());
+    return { ...capture, takenAt, keyHash, isCompared, proof };
   }
 
   /** Adds a snapshot to the history that it continues, or to a new one. The earlier one is used wherever it is late enough. */
@@ -320,12 +311,12 @@ export class BackupRun {
 
   /** Why the changes since the last backup would not do. */
   #reasonForFull({ history, readable, unreadable }: Target): string | undefined {
-    const { isFull, fullIntervalMs, candidates, proofKeys } = this.#options;
+    const { isFull, fullIntervalMs, candidates, repository } = this.#options;
     if (isFull) return "requested";
     // Otherwise a restore would need the private key of the earlier recipients too, which may be lost.
-    if (!this.#options.hasRecipientsOf(history)) return "the recipients have changed";
+    if (!repository.hasRecipientsOf(history)) return "the recipients have changed";
     const proof = (readable?.header ?? candidates.find((each) => each.history === history)?.header)?.proof;
-    if (proof !== undefined && !proofKeys.canExtend(proof))
+    if (proof !== undefined && !repository.proofKeys.canExtend(proof))
       return "the last backup is of version 1.0.0, or has other recipients";
     if (unreadable instanceof EncryptedFileError)
       return "the last backup is encrypted, so the changes cannot be verified";
@@ -342,7 +333,8 @@ export class BackupRun {
   }
 
   #refuseUnlessMayBegin(first: Lineage | undefined): void {
-    const { location, histories, member, newHistory: policy } = this.#options;
+    const { repository, histories, member, newHistory: policy } = this.#options;
+    const { location } = repository.store;
     const clusterIds = histories.map(({ clusterId }) => clusterId);
     const { kind, reason } = judgeBeginning({ policy, clusterId: member.source.clusterId, clusterIds, first });
     if (kind === "refuse") throw new OtherHistoryError(`${location} has backups of ${reason}; ${newHistoryAdvice}`);
@@ -362,7 +354,7 @@ function hasReached({ position }: Taken, { position: end }: Candidate): boolean 
   return position.revision >= end.revision && position.index >= end.index;
 }
 
-function unchanged({ id, newest }: History, proof: Proof | undefined): ProvenResult {
+export function unchanged({ id, newest }: History, proof: Proof | undefined): ProvenResult {
   const nothing = { file: undefined, reason: undefined, uncertainties: [] };
   return { history: id, revision: newest.last, isNewHistory: false, isCompared: true, proof, ...nothing };
 }

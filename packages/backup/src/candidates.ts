@@ -47,8 +47,8 @@ export interface CandidateFacts {
 }
 
 /**
- * The writer continues only an `open` history. A `closed` one can still be the predecessor of a new history, and an `ignored` one
- * cannot. These rules come before any comparison, because a restored or forced cluster can have the same data as its original.
+ * The writer continues only an `open` history. A `closed` one stays a candidate, so that a forced cluster can name it as its
+ * predecessor. These rules come before any comparison, because a restored or forced cluster can have its original's data.
  */
 export function judgeCandidate(facts: CandidateFacts): Verdict<"closed" | "ignored" | "open"> {
   if (facts.isForced) return verdict("closed", "the cluster was started with --force-new-cluster");

@@ -120,11 +120,9 @@ async function refuseStaleChoice(
       Number(await readText(store, successionNameOf(successor.id, history.id), undefined));
     const { kind } = judgeChoice({
       byDefault: defaultId === undefined ? "none" : defaultId === history.id ? "chosen" : "another",
-      ...{
-        isEarlierState,
-        isSameRevision: restored === revision,
-        isSameCluster: successor.clusterId === history.clusterId,
-      },
+      isEarlierState,
+      isSameRevision: restored === revision,
+      isSameCluster: successor.clusterId === history.clusterId,
       hasGoneOn:
         history.newest.last !== restored && !replaces({ ...successor, hasSucceeded: true }, history, histories),
     });

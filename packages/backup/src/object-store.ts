@@ -6,6 +6,8 @@ import { fileURLToPath } from "node:url";
 import type { CancelSignal } from "@etcd-ts/client";
 import { BackupError } from "./error.js";
 
+export type Signal = CancelSignal | undefined;
+
 export interface StoredObject {
   readonly name: string;
   readonly sizeBytes: number;

@@ -6,11 +6,8 @@
  */
 
 import { randomBytes } from "node:crypto";
-import type { CancelSignal } from "@etcd-ts/client";
-import { MissingObjectError, type ObjectStore } from "./object-store.js";
+import { MissingObjectError, type ObjectStore, type Signal } from "./object-store.js";
 import type { RetentionRecord } from "./retention.js";
-
-type Signal = CancelSignal | undefined;
 
 const textBytesMax = 4096;
 

@@ -129,10 +129,8 @@ export async function recordOrigin(
   const now = await markOf(repository.store, from, signal);
   if (cause === "force") return write(from.id, { mark: now });
   // The cluster may have been restored from a copy of the store that has no sign of life.
-  return write(from.id, {
-    revision,
-    mark: { ...(predecessorMark ?? now), token: predecessorMark?.token || now.token },
-  });
+  const mark = { ...(predecessorMark ?? now), token: predecessorMark?.token || now.token };
+  return write(from.id, { revision, mark });
 }
 
 /** `from` is the predecessor, if it is in the line of succession. */

@@ -115,23 +115,17 @@ async function take(
   const { isFull = false, timeoutMs = timeoutMsDefault } = options;
   const isPlain = plainDirectory !== undefined;
   if (copyCommand !== "" && !isPlain) throw new BackupError("a copy command needs a directory of plain backups");
-  const { store, proofKeys } = repository;
+  const { store } = repository;
   const writer = { ...options, isRepeated: options.member !== undefined };
-  const found = await survey(
-    repository,
-    () => SourceMember.open(client, { signal, onProgress, timeoutMs }),
-    writer,
-    signal,
-  );
+  const openMember = (): Promise<SourceMember> => SourceMember.open(client, { signal, onProgress, timeoutMs });
+  const found = await survey(repository, openMember, writer, signal);
   const { histories, member } = found;
   refuseClearText(repository, histories);
   const directory = plainDirectory ?? (await repository.scratch());
   await prepareDirectory(directory);
-  const hasRecipientsOf = (history: History): boolean => repository.hasRecipientsOf(history);
   const newHistory = policyFor(options, found, options.newHistory ?? "same-cluster");
   const { proof: _, ...written } = await new BackupRun({
-    ...{ ...found, directory, location: store.location, isFull, fullIntervalMs, newHistory, hasRecipientsOf },
-    ...{ proofKeys, pacer: new Pacer(signal) },
+    ...{ ...found, repository, directory, isFull, fullIntervalMs, newHistory, pacer: new Pacer(signal) },
     // In a plain directory, a file counts as soon as it has its name, so the origin is recorded during the run.
     ...(isPlain && { beforeNewHistory: (beginning) => recordOrigin(repository, beginning, found, writer, signal) }),
   }).run();

@@ -2,7 +2,7 @@
 
 import type { Position, Proof } from "@etcd-ts/api/backuppb";
 import type { EtcdClient } from "@etcd-ts/client";
-import { BackupRun, type ProvenResult, type RunOptions } from "../backup-run.js";
+import { BackupRun, type ProvenResult, type RunOptions, unchanged } from "../backup-run.js";
 import { type Candidate, isOpen, positionOf, type Survey, survey } from "../candidates.js";
 import type { History } from "../catalogue.js";
 import { writeFirstRecord } from "../current/write-record.js";
@@ -237,8 +237,7 @@ export class Attacher {
       candidate.known = finding;
       if (finding.kind === "contradicts") continue;
       if (!isConclusive || !canResume(candidate, this.#snapshot.isStarted ? Number.POSITIVE_INFINITY : 0)) break;
-      const nothing = { file: undefined, reason: undefined, isNewHistory: false, isCompared: true, uncertainties: [] };
-      return { ...nothing, history: history.id, revision: position.revision, proof: header?.proof };
+      return { ...unchanged(history, header?.proof), revision: position.revision };
     }
     const saved = await this.#snapshot.of(journal?.id);
     const result = await new BackupRun({
@@ -253,11 +252,9 @@ export class Attacher {
   async #runOptions(found: Omit<Survey, "standing">): Promise<RunOptions> {
     const { fullIntervalMs } = this.#options;
     return {
-      ...{ ...found, directory: await this.#repository.scratch(), location: this.#repository.store.location },
+      ...{ ...found, repository: this.#repository, directory: await this.#repository.scratch() },
       ...{ fullIntervalMs, pacer: this.#pacer, isFull: false, recordsIndex: true },
       newHistory: policyFor(this.#options, found, this.#newHistory),
-      proofKeys: this.#repository.proofKeys,
-      hasRecipientsOf: (history) => this.#repository.hasRecipientsOf(history),
     };
   }
 

@@ -1,11 +1,8 @@
 /** A mark says how far a history has come. Comparing two marks shows, without a clock, whether its writer was alive in between. */
 
-import type { CancelSignal } from "@etcd-ts/client";
 import type { History } from "../catalogue.js";
-import type { ObjectStore } from "../object-store.js";
+import type { ObjectStore, Signal } from "../object-store.js";
 import { type HistoryMark, type Mark, readSignOfLife } from "./objects.js";
-
-type Signal = CancelSignal | undefined;
 
 export function markOfFiles({ newest }: History): Mark {
   return { index: newest.origin?.index ?? 0, revision: newest.last, token: "" };

@@ -9,11 +9,9 @@
  */
 
 import { randomBytes } from "node:crypto";
-import type { CancelSignal } from "@etcd-ts/client";
-import type { ObjectStore } from "../object-store.js";
+import type { ObjectStore, Signal } from "../object-store.js";
 import { readText } from "../records.js";
 
-type Signal = CancelSignal | undefined;
 type Fields = Readonly<Record<string, unknown>>;
 
 /** How far a history had come at one moment. */

@@ -1,16 +1,13 @@
 /** Decides which history a restore takes: the one that the store's record names, unless another may have newer data. */
 
-import type { CancelSignal } from "@etcd-ts/client";
 import { type History, mayBeOfCluster } from "../catalogue.js";
 import { BackupError } from "../error.js";
-import type { ObjectStore } from "../object-store.js";
+import type { ObjectStore, Signal } from "../object-store.js";
 import type { Listing, Repository } from "../repository.js";
 import { type Verdict, verdict } from "../verdict.js";
 import { ancestryOf, inferredHistory } from "./inferred.js";
 import { hasLivedSince, hasShownLife, markOfFiles } from "./marks.js";
 import { type Cause, type CurrentRecord, maySucceed, type OriginName, readOrigin, readRecord } from "./objects.js";
-
-type Signal = CancelSignal | undefined;
 
 interface Recorded extends Listing {
   /** It is undefined when the store has no record, or the record is damaged. */
@@ -61,7 +58,7 @@ export function judgeRestore({ current, undecided, ahead }: Standing): Verdict<"
   return verdict("take", "no other history is undecided");
 }
 
-export async function readStanding(repository: Repository, signal?: CancelSignal): Promise<Standing> {
+export async function readStanding(repository: Repository, signal?: Signal): Promise<Standing> {
   const listing = await repository.listing(signal);
   const { histories } = listing;
   const [latest, previous] = listing.records;

@@ -1,15 +1,13 @@
 /** Writes the record that names the current history. */
 
 import { assert } from "@etcd-ts/api";
-import type { CancelSignal } from "@etcd-ts/client";
 import type { History } from "../catalogue.js";
 import { BackupError } from "../error.js";
+import type { Signal } from "../object-store.js";
 import type { Repository } from "../repository.js";
 import { marksOf } from "./marks.js";
 import { type CurrentRecord, type HistoryMark, readOrigin, writeRecord } from "./objects.js";
 import { readStanding, type Standing } from "./standing.js";
-
-type Signal = CancelSignal | undefined;
 
 /** Records what release 1.0.0 would restore, unless the store has a record or is empty. */
 export async function writeFirstRecord({ store }: Repository, standing: Standing, signal: Signal): Promise<void> {
@@ -41,7 +39,7 @@ export function takeOver(
 export async function setCurrentHistory(
   repository: Repository,
   id: string,
-  signal?: CancelSignal,
+  signal?: Signal,
 ): Promise<string | undefined> {
   const standing = await readStanding(repository, signal);
   const restorable = standing.histories.filter(({ chains }) => chains.length > 0);

@@ -92,14 +92,12 @@ export function markForceSpent({ env, config }: JoinParts): Promise<void> {
 }
 
 /** Lets the flag act again. Rejects with `DiskError`. */
-export async function clearForceSpent({
-  env: { disk },
-  config: { dataDir, forceNewCluster },
-}: JoinParts): Promise<void> {
-  assert(!forceNewCluster, "the marker is deleted only at a start without the flag");
-  if (!(await disk.exists(`${dataDir}/${markerName}`))) return;
-  await disk.remove(`${dataDir}/${markerName}`);
-  await disk.syncDirectory(dataDir);
+export async function clearForceSpent({ env, config }: JoinParts): Promise<void> {
+  assert(!config.forceNewCluster, "the marker is deleted only at a start without the flag");
+  const path = `${config.dataDir}/${markerName}`;
+  if (!(await env.disk.exists(path))) return;
+  await env.disk.remove(path);
+  await env.disk.syncDirectory(config.dataDir);
 }
 
 /** The claims of the members that run, or are about to. */
