@@ -54,7 +54,7 @@ describe("pauses", () => {
   });
 });
 
-const report = { unfit: undefined, appliedIndex: 10, hears: [2n, 3n] };
+const report = { unfit: undefined, appliedIndex: 10, hears: [1n, 2n, 3n] };
 
 function voter(id: bigint, change: Partial<Voter> = {}): Voter {
   return { id, priority: 0, responds: true, keepsUp: true, isLeaving: false, pausedMs: 0, report, ...change };
@@ -67,12 +67,11 @@ test.each<[Partial<Voter>, string | undefined]>([
   [{ report: { ...report, unfit: "defragmenting" } }, "it is defragmenting"],
   [{ isLeaving: true }, "it is about to be removed"],
   [{ keepsUp: false }, "it lags behind the leader"],
-  [{ report: { ...report, appliedIndex: 9 } }, "it lags behind the leader"],
   [{ report: { ...report, hears: [3n] } }, "it is not connected to member 2"],
 ])("obstacle %#", (change, obstacle) => {
   const candidate = voter(1n, change);
   // Nobody hears from the fourth voter, so the candidate need not either.
-  expect(obstacleOf(candidate, [candidate, voter(2n), voter(4n, { responds: false })], 10)).toBe(obstacle);
+  expect(obstacleOf(candidate, [candidate, voter(2n), voter(4n, { responds: false })])).toBe(obstacle);
 });
 
 test.each<[string, Partial<Voter>, Partial<Voter>, bigint]>([
@@ -83,6 +82,8 @@ test.each<[string, Partial<Voter>, Partial<Voter>, bigint]>([
   ["none that lags", {}, { priority: 1, keepsUp: false }, 1n],
   ["none that is silent", {}, { priority: 1, responds: false }, 1n],
   ["none that is paused", {}, { priority: 1, pausedMs: 1 }, 1n],
+  ["any other before a paused one", { priority: 1, pausedMs: 1 }, {}, 2n],
+  ["none that only the leader reaches", {}, { priority: 1, report: { ...report, hears: [] } }, 1n],
   ["none that is leaving", {}, { priority: 1, isLeaving: true }, 1n],
   ["a paused one before a quarantined one", { report: { ...report, unfit: "quarantined" } }, { pausedMs: 1 }, 2n],
 ])("a handover that cannot wait takes %s", (_name, first, second, id) => {

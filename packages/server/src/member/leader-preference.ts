@@ -83,7 +83,7 @@ export interface Voter {
   readonly priority: number;
   /** It has responded to a heartbeat within an election timeout. */
   readonly responds: boolean;
-  /** It has stored what was committed half an election timeout ago. */
+  /** It has stored what was committed half an election timeout ago, and has not reported that it applies late. */
   readonly keepsUp: boolean;
   /** Automatic membership means to remove it. */
   readonly isLeaving: boolean;
@@ -93,31 +93,34 @@ export interface Voter {
   readonly report: VoterReport | undefined;
 }
 
-/**
- * Why the voter cannot take over now, or undefined if it is healthy. `voters` are all but the leader, and
- * `expectedIndex` is the commit index of the previous round.
- */
-export function obstacleOf(voter: Voter, voters: readonly Voter[], expectedIndex: number): string | undefined {
+/** Why the voter cannot take over now, or undefined if it is healthy. `voters` are all but the leader. */
+export function obstacleOf(voter: Voter, voters: readonly Voter[]): string | undefined {
   const { report } = voter;
   if (report === undefined || !voter.responds) return "it does not respond";
   if (report.unfit !== undefined) return `it is ${report.unfit}`;
   if (voter.isLeaving) return "it is about to be removed";
-  if (!voter.keepsUp || report.appliedIndex < expectedIndex) return "it lags behind the leader";
-  const unheard = voters.find(({ id, responds }) => id !== voter.id && responds && !report.hears.includes(id));
+  if (!voter.keepsUp) return "it lags behind the leader";
+  const unheard = unheardBy(voter, voters);
   return unheard && `it is not connected to member ${unheard.id.toString(16)}`;
+}
+
+/** A voter that responds to the leader, and that is missing from this voter's report. */
+function unheardBy({ id, report }: Voter, voters: readonly Voter[]): Voter | undefined {
+  return report && voters.find((other) => other.id !== id && other.responds && !report.hears.includes(other.id));
 }
 
 /**
  * The successor for a handover that cannot wait. `voters` are in the order in which they would be chosen without
- * priorities, so the first is kept unless another is as good and preferred.
+ * priorities, so the first is kept unless another is as good and ranks higher.
  */
 export function successorAmong(voters: readonly Voter[]): Voter | undefined {
   const equallyGood = voters.filter(({ responds, keepsUp }, index) => index === 0 || (responds && keepsUp));
-  return equallyGood.toSorted((a, b) => rankOf(b) - rankOf(a))[0];
+  return equallyGood.toSorted((a, b) => rankOf(b, voters) - rankOf(a, voters))[0];
 }
 
 /** The priority that counts in a handover that cannot wait. */
-export function rankOf({ priority, pausedMs, isLeaving, report }: Voter): number {
-  if (isLeaving || report?.unfit !== undefined) return -1;
-  return pausedMs > 0 ? 0 : priority;
+export function rankOf(voter: Voter, voters: readonly Voter[]): number {
+  if (voter.isLeaving || voter.report?.unfit !== undefined) return -2;
+  if (voter.pausedMs > 0) return -1;
+  return unheardBy(voter, voters) === undefined ? voter.priority : 0;
 }

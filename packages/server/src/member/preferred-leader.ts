@@ -64,13 +64,20 @@ const timeoutsAtRest = 4;
 /** A leader that stops after this long has kept the lead. It is well above the hour that a lease must get to expire. */
 const keptLeadMs = 2 * 3_600_000;
 
+/** A report, with the start of its round and the commit index of the round before. */
+interface RoundReport {
+  readonly atMs: number;
+  readonly expectedIndex: number;
+  readonly report: VoterReport;
+}
+
 /** What a leader has seen during its term. */
 class Observations {
   readonly term: number;
   readonly startMs: number;
   /** The commit index at each tick of the last half election timeout, oldest first. */
   readonly commits: { readonly atMs: number; readonly index: number }[] = [];
-  readonly reports = new Map<bigint, { readonly atMs: number; readonly report: VoterReport }>();
+  readonly reports = new Map<bigint, RoundReport>();
   readonly healthySince = new Map<bigint, number>();
   readonly loggedReasons = new Map<bigint, string>();
   lastRound = { atMs: Number.NEGATIVE_INFINITY, commitIndex: 0 };
@@ -117,9 +124,11 @@ export class PreferredLeader {
     const { clock, memberId } = this.#ports;
     if (this.#isStopping) return;
     this.#isStopping = true;
-    if (this.#seen !== undefined && clock.now() - this.#seen.startMs >= keptLeadMs) {
-      this.#pauses.reset(memberId, clock.now());
-    }
+    const nowMs = clock.now();
+    if (this.#seen === undefined || nowMs - this.#seen.startMs < keptLeadMs) return;
+    // The others may lead only for a moment in each rolling restart, and so never get this far themselves.
+    const notPaused = this.#otherVoterIds().filter((id) => this.#pauses.remainingMs(id, nowMs) === 0);
+    for (const id of [memberId, ...notPaused]) this.#pauses.reset(id, nowMs);
   }
 
   /** Takes the pauses that a leader has sent, and returns the response. */
@@ -137,9 +146,10 @@ export class PreferredLeader {
   /** Chooses the successor for a handover that begins now and cannot wait. Without priorities it is the first of `ids`. */
   successor(ids: readonly bigint[]): bigint | undefined {
     if (this.#highestPriority() === 0) return ids[0];
-    const chosen = successorAmong(this.#voters(ids));
+    const voters = this.#voters(ids);
+    const chosen = successorAmong(voters);
     if (chosen === undefined) return undefined;
-    if (rankOf(chosen) > 0) this.#pauses.attempted(chosen.id, this.#ports.clock.now());
+    if (rankOf(chosen, voters) > 0) this.#pauses.attempted(chosen.id, this.#ports.clock.now());
     this.#announce();
     return chosen.id;
   }
@@ -175,22 +185,22 @@ export class PreferredLeader {
     seen.isInRound = false;
     seen.reports.clear();
     for (const [id, report] of results) {
-      if (typeof report !== "string") seen.reports.set(id, { atMs: seen.lastRound.atMs, report });
+      if (typeof report !== "string") seen.reports.set(id, { atMs: seen.lastRound.atMs, expectedIndex, report });
     }
     // An exception in a deferred call ends the member in the usual way, unlike one in this promise.
     clock.defer(() => {
-      if (seen.term === raft.term && leadership.isLeader && !this.#isStopping) this.#decide(seen, expectedIndex);
+      if (seen.term === raft.term && leadership.isLeader && !this.#isStopping) this.#decide(seen);
     });
   }
 
-  #decide(seen: Observations, expectedIndex: number): void {
+  #decide(seen: Observations): void {
     const { clock, priority, electionTimeoutMs, leadership, connectedSince } = this.#ports;
     const nowMs = clock.now();
     const voters = this.#voters(this.#otherVoterIds());
     const heldMs = this.#pauses.remainingMs(everyMember, nowMs);
     let best: Voter | undefined;
     for (const voter of voters.filter((each) => each.priority > priority)) {
-      const obstacle = obstacleOf(voter, voters, expectedIndex);
+      const obstacle = obstacleOf(voter, voters);
       // It may have restarted between two rounds.
       const healthySince = Math.max(seen.healthySince.get(voter.id) ?? nowMs, connectedSince(voter.id) ?? nowMs);
       if (obstacle === undefined) seen.healthySince.set(voter.id, healthySince);
@@ -272,11 +282,13 @@ export class PreferredLeader {
       const last = this.#seen?.reports.get(id);
       // A report from before the current connection may be that of an earlier process.
       const isCurrent = last !== undefined && last.atMs >= (connectedSince(id) ?? Number.POSITIVE_INFINITY);
+      const hasStored = (progress.find((each) => each.id === id)?.match ?? 0) >= storedIndex;
+      const appliesLate = isCurrent && last.report.appliedIndex < last.expectedIndex;
       return {
         id,
         priority: this.#priorityOf(id),
         responds: leadership.hasHeardFrom(id) && connectedSince(id) !== undefined,
-        keepsUp: (progress.find((each) => each.id === id)?.match ?? 0) >= storedIndex,
+        keepsUp: hasStored && !appliesLate,
         isLeaving: this.leavingIds.includes(id),
         pausedMs: this.#pauses.remainingMs(id, clock.now()),
         report: isCurrent ? last.report : undefined,

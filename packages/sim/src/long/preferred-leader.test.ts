@@ -138,6 +138,23 @@ test("after rolling restarts under load the leader is in the zone, and no call h
   expect([...outcomes]).toEqual(["ok"]);
 });
 
+test("rolling restarts that are more than two hours apart build up no pause", async () => {
+  const zones = new Zones([1, 1, 0], { heartbeatMs: 5000, electionMs: 25_000 });
+  const [a, b, far] = zones.nodes;
+  await zones.until("all serve", 10 * minuteMs, () => zones.nodes.every((each) => each.serving));
+  await zones.elect(a);
+  for (let round = 0; round < 2; round++) {
+    await zones.run(121 * minuteMs);
+    for (const node of [a, b]) {
+      await zones.resign(node);
+      await zones.restart(node);
+      await zones.run(minuteMs);
+    }
+  }
+  const { pauses } = far.member!.preferredLeader.respond(new Map());
+  expect([a, b].map(({ memberId }) => pauses.get(memberId!)?.attempts)).toEqual([1, 1]);
+});
+
 test("a member that has just taken over responds to a request for a lease's time", async () => {
   const zones = new Zones([1, 0, 0]);
   const [preferred, other] = zones.nodes;
@@ -180,21 +197,54 @@ describe("a failing preferred member", () => {
     await zones.staysBecause("it lags behind the leader");
   });
 
-  test("and another one, whose disks stall whenever they lead, leave the lead to the third member", async () => {
-    const zones = new Zones([1, 1, 0]);
-    const [a, b, far] = zones.nodes;
+  // Without priorities the order of the ids decides between equally long logs.
+  test.each([0, 1, 2])("and another one, whose disks stall when they lead, leave it to member %i", async (index) => {
+    const zones = new Zones([0, 1, 2].map((each) => Number(each !== index)));
+    const far = zones.nodes[index]!;
     await zones.elect(far);
     zones.keepWriting(far);
-    let farMs = 0;
-    for (let elapsedMs = 0; elapsedMs < 5 * minuteMs; elapsedMs += 500) {
+    let last = { leader: zones.cluster.leader, sinceMs: zones.world.now };
+    const ledMs = () => zones.world.now - last.sinceMs;
+    while (ledMs() < 30_000 && zones.world.now < 4 * minuteMs) {
       const { leader } = zones.cluster;
-      for (const node of [a, b])
-        node.diskFaults = { ...quietDisk, stallChance: Number(node === leader), stallMs: 1500 };
-      farMs = leader === far ? farMs + 500 : 0;
-      if (farMs > minuteMs) break;
+      if (leader !== last.leader) last = { leader, sinceMs: zones.world.now };
+      // The previous leader has time to catch up.
+      const stalling = leader !== far && ledMs() >= 3000 ? leader : undefined;
+      for (const node of zones.nodes) {
+        node.diskFaults = { ...quietDisk, stallChance: Number(node === stalling), stallMs: 1500 };
+      }
       await zones.run(500);
     }
-    expect(farMs).toBeGreaterThan(minuteMs);
+    expect(ledMs()).toBeGreaterThanOrEqual(30_000);
+    expect(last.leader).toBe(far);
+  });
+
+  test("that applies late is not chosen, not even by a leader that stops", async () => {
+    const zones = new Zones([0, 0, 1]);
+    const [leader, other, preferred] = zones.nodes;
+    await zones.elect(other);
+    await zones.restart(preferred);
+    const { preferredLeader } = preferred.member!;
+    const respond = preferredLeader.respond.bind(preferredLeader);
+    preferredLeader.respond = (pauses) => ({ ...respond(pauses), appliedIndex: 1 });
+    await zones.elect(leader);
+    await zones.staysBecause("it lags behind the leader", settleMs);
+    await zones.resign(leader);
+    expect(zones.cluster.leader).toBe(other);
+  });
+
+  test("that only the leader reaches does not delay the leader's stop", async () => {
+    const zones = new Zones([0, 0, 0, 0, 1], { members: 5 });
+    const [leader, ...others] = zones.nodes;
+    const preferred = others.pop()!;
+    await zones.elect(leader);
+    for (const { machine } of others) {
+      zones.cluster.fabric.cut(preferred.machine.host, machine.host);
+      zones.cluster.fabric.cut(machine.host, preferred.machine.host);
+    }
+    await zones.run(settleMs);
+    void leader.member?.resignToStop();
+    await zones.until("another member leads", electionMs / 2, () => others.includes(zones.cluster.leader!));
   });
 
   test("that only the leader reaches is not chosen until the link is back", async () => {
