@@ -9,6 +9,9 @@ import type { Clock, Logger } from "../env.js";
 import type { PeerMetrics } from "../metrics/member-metrics.js";
 import { hexId, priorityIn, retriesHeader } from "./identity.js";
 
+/** Two in each direction. */
+const streamsPerPeer = 4;
+
 export class PeerStatus {
   readonly metrics: PeerMetrics;
   /** As the headers of the last stream said; undefined before the first. */
@@ -67,6 +70,15 @@ export class PeerStatus {
     if (--this.#openStreams > 0) return;
     this.#connectedSince = undefined;
     this.#disconnected?.();
+  }
+
+  /**
+   * A stream from the peer has delivered something. While all streams are open no request is sent, so nothing else
+   * would make the peer active again after a request that failed late.
+   */
+  heard(): void {
+    this.heardAtMs = this.#clock.now();
+    if (this.#openStreams >= streamsPerPeer) this.activate();
   }
 
   activate(): void {

@@ -81,6 +81,20 @@ test("a failure is reported, and the peer's other URL is used", async () => {
   expect(network.posts[2]?.request.url).toBe("http://two-a/raft");
 });
 
+test("after a failure, the peer is active again when it is heard and all its streams are open", async () => {
+  const { network, pipeline, status } = setup();
+  pipeline.send(message(1));
+  for (let index = 0; index < 3; index++) status.streamOpened();
+  status.activate();
+  network.posts[0]?.fail(new Error("no response in 5000 ms"));
+  await settle();
+  status.heard();
+  expect(status.activeSince).toBeUndefined();
+  status.streamOpened();
+  status.heard();
+  expect(status.activeSince).toBeDefined();
+});
+
 test("403 means that this member was removed", async () => {
   const { network, pipeline, reports } = setup();
   pipeline.send(message(1));

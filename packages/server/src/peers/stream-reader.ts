@@ -116,7 +116,7 @@ export class StreamReader {
     stream.start(
       (chunk) => {
         this.#lastHeardAt = this.#ports.clock.now();
-        this.#ports.status.heardAtMs = this.#lastHeardAt;
+        this.#ports.status.heard();
         this.#ports.status.metrics.receivedBytes += chunk.length;
         try {
           decoder.push(chunk);
