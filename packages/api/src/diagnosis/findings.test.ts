@@ -142,6 +142,14 @@ function commands(members: readonly ReportedMember[]) {
     .flatMap((finding) => remedyFor(finding, context).flatMap((step) => step.commands));
 }
 
+test("the check of a broken link has a command, also without a member list", () => {
+  const members = [up("1", "2"), up("2", "13"), up("3", "2")];
+  expect(commands(members)).toEqual([expect.stringMatching(/^curl .* http:\/\/p[13]\/version$/)]);
+  expect(commands(members.map((member) => ({ ...member, peerUrls: [] })))).toEqual([
+    `curl --max-time 5 --url "\${PEER_URL:?}"/version`,
+  ]);
+});
+
 test("a new cluster is started from the voter with the highest commit index", () => {
   const learner = { ...up("6", "", { ...leaderless, committedIndex: 9002 }), isLearner: true };
   const survivors = [up("1", "", leaderless), up("2", "", { ...leaderless, committedIndex: 9001 }), learner];

@@ -102,8 +102,13 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
       return [{ text: steps.startOrRemove, commands: [run(`member remove ${formatId(finding.member.id)}`)] }];
     case "backupNotRestored":
       return [obstacleStep(finding.obstacle, words)];
-    case "disconnected":
-      return [{ text: words.checkLink(nameOf(finding.member)), commands: curl("curl", finding.peer.peerUrls) }];
+    case "disconnected": {
+      const commands = curl("curl", finding.peer.peerUrls);
+      const unknownUrl = `curl --max-time 5 --url ${variable("PEER_URL")}/version`;
+      return [
+        { text: words.checkLink(nameOf(finding.member)), commands: commands.length > 0 ? commands : [unknownUrl] },
+      ];
+    }
     default:
       return [];
   }
