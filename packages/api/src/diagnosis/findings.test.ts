@@ -222,6 +222,12 @@ test("a wiped member that runs with --join is left to rejoin", () => {
   ]);
 });
 
+test("a learner that does not respond is not told to start with --join, because it may be a replica", () => {
+  const voters = [up("1", "2", joined), up("2", "1", joined)];
+  expect(adviceFor(...voters, down("3")).at(-1)).toBe(diagnosisWords.steps.replaceAutomatically);
+  expect(adviceFor(...voters, { ...down("3"), isLearner: true }).at(-1)).toBe(diagnosisWords.steps.replace);
+});
+
 test("without a quorum, only members that may still have their data are to be restarted", () => {
   const survivor = up("1", "", { ...leaderless, ...joined });
   expect(adviceFor(survivor, down("2"), down("3"))[0]).toMatch(/^Restart or reconnect at least 1 of: m2, m3\./);

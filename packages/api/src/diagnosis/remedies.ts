@@ -232,7 +232,9 @@ export function admissionSteps(context: RemedyContext): readonly Step[] {
 
 function replacementSteps(context: RemedyContext, text: string, member: ReportedMember | undefined): readonly Step[] {
   const { state, words } = context;
-  const isAutomatic = hasAutoMembership(state) && (member === undefined || !lacksJoin(member));
+  // A learner that does not respond may be a replica, which does not take --join.
+  const mayBeReplica = member?.isLearner === true && member.probe.view === undefined;
+  const isAutomatic = hasAutoMembership(state) && !mayBeReplica && (member === undefined || !lacksJoin(member));
   const commands = member === undefined ? [] : replacement(context, member);
   const usual = isAutomatic
     ? [{ text: words.steps.replaceAutomatically, commands: [] }, ...admissionSteps(context)]
