@@ -228,6 +228,11 @@ test("a learner that does not respond is not told to start with --join, because 
   expect(adviceFor(...voters, { ...down("3"), isLearner: true }).at(-1)).toBe(diagnosisWords.steps.replace);
 });
 
+test("the recovery from a replica names a way that needs no sign-in", () => {
+  const replica = { ...up("2", "", { ...leaderless, replica: { lagSeconds: 9 } }), isLearner: true };
+  expect(adviceFor(down("1"), replica).at(-1)).toMatch(/keep the replica m2 running.*etcdutl salvage/);
+});
+
 test("without a quorum, only members that may still have their data are to be restarted", () => {
   const survivor = up("1", "", { ...leaderless, ...joined });
   expect(adviceFor(survivor, down("2"), down("3"))[0]).toMatch(/^Restart or reconnect at least 1 of: m2, m3\./);

@@ -53,7 +53,7 @@ export const diagnosisWords = {
   foundReplicaMemory: (member: string): string =>
     `The replica ${member} is short of memory, so it serves no clients. Give it more (the container's limit, or --memory-limit-bytes), or delete keys and compact.`,
   recoverFromReplica: (member: string): string =>
-    `Only if all voters are lost for good: keep the replica ${member} running, save its snapshot, and restore a new cluster from that (docs/operations/zones.md). Writes that had not reached it are lost.`,
+    `Only if all voters are lost for good: keep the replica ${member} running, save its snapshot, and restore a new cluster from that (docs/operations/zones.md). Writes that had not reached it are lost. Nobody can sign in without a quorum, so if you need a password, stop the replica and use "etcdutl salvage" on its data directory instead.`,
   foundBackupLagging: (member: string, seconds: number): string =>
     `The continuous backup of ${member} is ${seconds} s behind, and may not be restorable. Check its log and the backup store.`,
   foundBackupNotCurrent: (member: string, history: string): string =>

@@ -192,7 +192,7 @@ export const healthWords = {
   recoverFromReplica: both(
     english.recoverFromReplica,
     (member) =>
-      `仅当所有投票成员都已永久丢失：保持副本 ${member} 运行，保存它的快照，并用该快照恢复出新的集群（docs/operations/zones.md）。尚未到达该副本的写入会丢失。`,
+      `仅当所有投票成员都已永久丢失：保持副本 ${member} 运行，保存它的快照，并用该快照恢复出新的集群（docs/operations/zones.md）。尚未到达该副本的写入会丢失。没有多数派时无法登录；如果需要密码，请改为停止该副本，并对其数据目录使用 "etcdutl salvage"。`,
   ),
   replicaLag: both(
     (time: string) => `lag ${time}`,
