@@ -295,3 +295,15 @@ test.each([
     expect(steps).toEqual(names.map((name) => ({ text: diagnosisWords.steps[name], commands: [] })));
   }
 });
+
+test("each step whose command needs MEMBER_URL says what to set it to, and no other step does", () => {
+  const withoutView: ReportedMember = { ...listed("2"), probe: { kind: "responded" } };
+  const members = [up("1", "2", { leader: "0" }), withoutView, down("3"), down("4"), down("5")];
+  const mentions = (state: ClusterState) =>
+    remedyFor(findingsIn(state, undefined)[0], { state, words: diagnosisWords, revision: 1, isAuthEnabled: false }).map(
+      ({ text, commands }) => `${/MEMBER_URL:/.test(commands.join())} ${/Set MEMBER_URL to the client URL/.test(text)}`,
+    );
+  const unknown = members.map((member) => ({ ...member, clientUrls: [] }));
+  expect(mentions(stateOf(unknown))).toEqual(["true true", "true true", "false false"]);
+  expect(mentions(stateOf(members))).toEqual(["false false", "false false", "false false"]);
+});

@@ -45,7 +45,17 @@ export function hasRemedy(findings: readonly Finding[], index: number): boolean 
   return findings[index]?.kind !== "noSpace" || findings[index - 1]?.kind !== "noSpace";
 }
 
+/** Stands for a member's client URL where that is not known, as when only peer ports have responded. */
+const memberUrl = variable("MEMBER_URL").slice(1, -1);
+
 export function remedyFor(finding: Finding, context: RemedyContext): readonly Step[] {
+  return stepsFor(finding, context).map(({ text, commands }) => {
+    const needsUrl = commands.some((command) => command.includes(memberUrl));
+    return { text: needsUrl ? `${text} ${context.words.setMemberUrl}` : text, commands };
+  });
+}
+
+function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
   const { state, words } = context;
   const { steps } = words;
   const run = (command: string): string => etcdctl(context, command);
@@ -182,7 +192,7 @@ function comparisonSteps({ state, words, tools }: RemedyContext, survivor: Repor
   );
   if (unknown.length === 0) return [];
   const commands = [survivor, ...unknown].map(({ clientUrls: [url] }) => {
-    const metrics = url === undefined ? `"\${MEMBER_URL:?}/metrics"` : shellWord(`${url}/metrics`);
+    const metrics = url === undefined ? `"${memberUrl}/metrics"` : shellWord(`${url}/metrics`);
     return `${tools?.curl ?? "curl"} --silent --show-error --max-time 5 --url ${metrics} | grep '^${commitIndexMetric}'`;
   });
   const text = words.compareCommits(unknown.map(nameOf).join(", "), nameOf(survivor));
@@ -272,7 +282,7 @@ function replacement(context: RemedyContext, member: ReportedMember): readonly s
 function checks(context: RemedyContext, members: readonly ReportedMember[]): readonly string[] {
   const program = context.tools?.curl ?? "curl";
   const urls = members.flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
-  if (urls.length === 0) return [`${program} --max-time 5 "${variable("MEMBER_URL").slice(1, -1)}/version"`];
+  if (urls.length === 0) return [`${program} --max-time 5 "${memberUrl}/version"`];
   if (context.isAuthEnabled) return urls.flatMap((url) => curl(program, [url]));
   return [`${etcdctlAt(context, shellWord(urls.join(",")))} endpoint status --write-out=table`];
 }

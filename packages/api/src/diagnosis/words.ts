@@ -77,6 +77,7 @@ export const diagnosisWords = {
     "The quorum cannot return without them. If their data directories still exist, for example on a volume that is not mounted, start them on those, which loses nothing. Otherwise take the next step. To check them:",
   compareCommits: (members: string, survivor: string): string =>
     `The commit index of ${members} is not known here. Compare it with that of ${survivor} before the next step, and take that step on the member with the highest.`,
+  setMemberUrl: "Set MEMBER_URL to the client URL of each such member in turn, for example http://10.0.0.2:2379.",
   forceNewCluster: (member: string, { isAutomatic }: { readonly isAutomatic: boolean }): string =>
     `Only if the unreachable members are lost for good, and not just cut off from here: stop all members and start a new cluster from ${member}, which has the highest known commit index. Writes that it has not seen committed are lost. On its host, set DATA_DIR and add its usual URL and TLS flags. Afterwards remove --force-new-cluster, and ${isAutomatic ? "start" : "add"} the other members with empty data directories.`,
   keepVote: (member: string, missing: string): string =>

@@ -244,6 +244,10 @@ export const healthWords = {
     (members, survivor) =>
       `此处无法得知 ${members} 的提交索引。执行下一步之前，请将其与 ${survivor} 的比较，并在索引最高的成员上执行下一步。`,
   ),
+  setMemberUrl: both(
+    english.setMemberUrl,
+    "请依次将 MEMBER_URL 设为每个相关成员的客户端 URL，例如 http://10.0.0.2:2379。",
+  ),
   forceNewCluster: both(
     english.forceNewCluster,
     (member, { isAutomatic }) =>

@@ -54,3 +54,14 @@ test("a backup history that is still waiting after the survey is critical", () =
 test("when no member responds, doctor names the restore of a lost cluster", () => {
   expect(resultsFor([], [{ endpoint: "a", error: "connection refused" }])).toMatch(/lost its data.*--restore-from/);
 });
+
+test.each([
+  [["no response within 5s", "no response within 5s"], true],
+  [["context deadline exceeded"], true],
+  [["connection refused", "no response within 5s"], true],
+  [["connection refused"], false],
+])("when no member responds with %j, a longer timeout is the first advice: %s", (errors, isAdvised) => {
+  const given = errors.map((error, index) => ({ endpoint: `m${index}`, error }));
+  const [{ steps }] = JSON.parse(resultsFor([], given));
+  expect(steps.findIndex(({ text }) => text.includes("longer --command-timeout"))).toBe(isAdvised ? 0 : -1);
+});

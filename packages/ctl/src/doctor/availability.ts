@@ -20,6 +20,7 @@ import {
   viewsIn,
   waitingToJoin,
 } from "@etcd-ts/api/internal";
+import { hasTimedOut } from "./endpoint-probe.js";
 import { gauge } from "./metric-values.js";
 import { type CheckResult, result } from "./result.js";
 import { checkAllDamaged, salvageSteps } from "./salvage.js";
@@ -113,7 +114,11 @@ function noMember(survey: Survey, context: RemedyContext): CheckResult {
   const salvage = salvageSteps(survey, context, "Only if every member logs that its database is damaged: ");
   const restore =
     "Only if every member has lost its data: start them all with --restore-from and the location of your backups (docs/operations/restore.md).";
-  const steps = [{ text, commands: [] }, { text: restore, commands: [] }, ...salvage];
+  const retry =
+    "First run doctor again with a longer --command-timeout (the default is 5s). " +
+    "A healthy cluster can be too slow to respond in time when it, or this host, is short of CPU.";
+  const texts = [...(given.some(hasTimedOut) ? [retry] : []), text, restore];
+  const steps = [...texts.map((each) => ({ text: each, commands: [] })), ...salvage];
   return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, ...steps);
 }
 

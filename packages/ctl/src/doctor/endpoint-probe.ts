@@ -52,6 +52,13 @@ const unreachableCodes = ["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH", "ENOTFO
 
 const reasonLengthMax = 1000;
 
+const noResponse = "no response within";
+
+/** Whether the probe ended at `--command-timeout`, over HTTP or over gRPC. */
+export function hasTimedOut({ error = "" }: EndpointProbe): boolean {
+  return error.startsWith(noResponse) || error === "context deadline exceeded";
+}
+
 /** Never rejects. */
 export async function probeEndpoint(endpoint: string, connected: Connected): Promise<EndpointProbe> {
   let http: Parts = {};
@@ -59,7 +66,7 @@ export async function probeEndpoint(endpoint: string, connected: Connected): Pro
     http = await probeHttp(endpoint, connected);
   } catch (error) {
     const { code = "" } = error as NodeJS.ErrnoException;
-    const timeout = `no response within ${formatDuration(connected.timed.timeoutMs)}`;
+    const timeout = `${noResponse} ${formatDuration(connected.timed.timeoutMs)}`;
     http = { error: code === "ABORT_ERR" ? timeout : textOf(error).trim() || code };
     if (unreachableCodes.includes(code)) return { endpoint, ...http };
   }
