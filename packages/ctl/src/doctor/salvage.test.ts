@@ -69,6 +69,13 @@ test("one healthy member needs no salvage", () => {
   expect(stepsFor(damaged.with(2, running("3", false)))).not.toContain("salvage");
 });
 
+test("an only voter that asks no learner for a copy gets a salvage over the learners' directories too", () => {
+  const voterWith = (repair) => ({ ...damaged[0], view: { ...damaged[0].view, repair } });
+  const learners = [running("2", false), running("3", false)];
+  expect(stepsFor([voterWith("no-healthy-peer"), ...learners], { voters: 1 })).toMatch(withVariables);
+  expect(stepsFor([voterWith("waiting"), ...learners], { voters: 1 })).not.toMatch(withVariables);
+});
+
 test("members that refuse to start get the command too", () => {
   const given = ["a", "b", "c"].map((endpoint) => ({ endpoint, error: "connection refused" }));
   expect(stepsFor([], { given })).toMatch(withVariables);

@@ -6,10 +6,16 @@ import type { Survey } from "./survey.js";
 
 const snapshot = "salvaged.db";
 
-/** Undefined unless every member that gives its state is quarantined. */
+/** Undefined unless every member that gives its state is quarantined, or the only voter has given up its repair. */
 export function checkAllDamaged(survey: Survey, context: RemedyContext): CheckResult | undefined {
   const { state } = survey;
   const views = viewsIn(state);
+  const [voter, otherVoter] = state.members.filter(({ isLearner }) => !isLearner);
+  const hasHealthyLearner = views.some(({ isQuarantined }) => !isQuarantined);
+  if (otherVoter === undefined && voter?.probe.view?.repair === "no-healthy-peer" && hasHealthyLearner) {
+    const message = `${nameOf(voter)} is the only voter and has damaged data. It takes no copy from a learner, but a salvage reads the learners' data too.`;
+    return result("data", "critical", message, ...salvageSteps(survey, context, "To recover, "));
+  }
   if (views.length === 0 || views.some(({ isQuarantined, repair }) => !isQuarantined || repair === "copying"))
     return undefined;
   // A Go member responds without a view, and may be healthy.
