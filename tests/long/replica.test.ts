@@ -207,7 +207,9 @@ test("when all voters are lost, a new cluster is restored from its snapshot or f
   const [saved, salvaged] = [join(replica.directory, "saved.db"), join(replica.directory, "salvaged.db")];
   expect((await etcdctl(replica.endpoint, ["snapshot", "save", saved])).exit).toBe(0);
   await replica.stop();
-  expect(etcdutl("salvage", salvaged, "--data-dir", replica.dataDirectory).output).toContain("Nothing is lost");
+  expect(etcdutl("salvage", salvaged, "--data-dir", replica.dataDirectory).output).toMatch(
+    /the latest writes may be missing.*No loss was found/s,
+  );
   for (const file of [saved, salvaged]) {
     const restored = await startFromSnapshot(file);
     onTestFinished(() => restored.close());

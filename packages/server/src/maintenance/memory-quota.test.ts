@@ -27,6 +27,24 @@ function fill(limits: MemoryLimits, lease: bigint, release: (store: StoreFixture
   return [Math.round(count / 100) * 100, quota.allows(store.backend, 1)];
 }
 
+test("the quota is nearly exceeded in its last sixteenth, but not by keys that a compaction had to keep", () => {
+  const store = new StoreFixture();
+  const metrics = {};
+  const memory = new MemoryQuota(
+    { logger: { log() {} }, mvcc: store.mvcc, lessor: store.leases, quota: new Quota(-1), metrics },
+    { totalBytes: 8 << 20, heapBytes: 1 << 30 },
+  );
+  for (let at = 0; at < 3000 && !memory.isNearlyExceeded; at++) {
+    store.put(`${at}`.padEnd(1000, "x"), "");
+    memory.update();
+  }
+  expect(metrics.memoryQuotaUsedBytes / metrics.memoryQuotaBytes).toBeCloseTo(15 / 16, 2);
+  store.deleteRange("\0", "\0");
+  store.compact(store.mvcc.currentRevision());
+  memory.update();
+  expect(memory.isNearlyExceeded).toBe(false);
+});
+
 test("keys count until they are deleted and compacted", () => {
   const limits = { totalBytes: 8 << 20, heapBytes: 1 << 30 };
   expect(fill(limits, 0n, (store) => store.deleteRange("\0", "\0"))).toEqual([900, false]);

@@ -44,6 +44,8 @@ const stateShare = 0.6;
 const readShare = 0.75;
 /** Leases and their keys live on the heap. */
 const heapShare = 0.4;
+/** Above this share of a quota, a few writes may exceed it. */
+const nearShare = 15 / 16;
 
 /** `configuredBytes` is the value of `--memory-limit-bytes`. */
 export function memoryLimitsOf(process: LimitedProcess, configuredBytes = 0): MemoryLimits | undefined {
@@ -77,6 +79,16 @@ export class MemoryQuota {
   get aloneBytesMax(): number {
     const { totalBytes, hasBackup } = this.#limits;
     return this.#readBytesBeside(programBytes + (hasBackup ? memoryPlan(totalBytes).backupBytes : 0));
+  }
+
+  /** Whether little room is left below the quota. As in `#fits`, the keys that a compaction had to keep do not count. */
+  get isNearlyExceeded(): boolean {
+    const { mvcc, lessor } = this.#parts;
+    const { totalBytes, heapBytes } = this.#limits;
+    const usedBytes = this.#indexBytes * (1 - mvcc.compactedShare) + lessor.sizeBytes;
+    return (
+      usedBytes >= memoryQuotaBytes(totalBytes) * nearShare || lessor.sizeBytes >= heapBytes * heapShare * nearShare
+    );
   }
 
   #readBytesBeside(keptBytes: number): number {

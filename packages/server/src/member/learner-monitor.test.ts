@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { LearnerMonitor } from "./learner-monitor.js";
+import { memberProbe } from "./probe.js";
 
 function monitorOf(hasFlag = true) {
   const world = {
@@ -7,6 +8,8 @@ function monitorOf(hasFlag = true) {
     isLearner: true as boolean | undefined,
     free: 1000,
     isOut: false,
+    isNear: false,
+    isCutOff: false,
     isOver: false,
     changes: 0,
   };
@@ -16,9 +19,10 @@ function monitorOf(hasFlag = true) {
     ...{ hasFlag, diskReserveBytes: 100, clock: { now: () => world.nowMs } },
     logger: { log: (_level, message) => void lines.push(message) },
     isLearner: () => world.isLearner,
-    isCutOff: () => false,
+    isCutOff: () => world.isCutOff,
     isOverQuota: () => world.isOver,
     isOutOfMemory: () => world.isOut,
+    isNearlyOutOfMemory: () => world.isNear,
     diskFreeBytes: () => world.free,
     linearizableRead: (done) => void reads.push(done),
   });
@@ -39,6 +43,28 @@ test("a replica stops serving below its reserve, and resumes well above it", () 
   expect([monitor.isServing, monitor.refusal]).toEqual([false, expect.stringContaining("short of memory")]);
   after({ isLearner: false });
   expect(monitor.refusal).toBeUndefined();
+});
+
+test("a replica stops serving at its memory quota, and resumes well below it", () => {
+  const { after } = monitorOf();
+  const steps = [{ isNear: true }, { isOut: true }, { isOut: false }, { isNear: false }];
+  expect(steps.map((step) => after(step)?.shortage)).toEqual([undefined, "memory", "memory", undefined]);
+});
+
+test("a replica that is cut off starts no reads, and its lag grows", () => {
+  const { reads, after } = monitorOf();
+  after({ isCutOff: true });
+  expect([after()?.lagSeconds, reads.length]).toEqual([1, 0]);
+  expect([after({ isCutOff: false })?.lagSeconds, reads.length]).toEqual([2, 1]);
+});
+
+test("the readiness check of a replica that is cut off fails without a read", async () => {
+  const { monitor, after } = monitorOf();
+  const probe = memberProbe({ learner: monitor, linearizableRead: (done) => done(undefined) } as never);
+  after({ isCutOff: true });
+  expect(await probe.linearizableRead()).toBe("etcdserver: no leader");
+  after({ isCutOff: false });
+  expect(await probe.linearizableRead()).toBeUndefined();
 });
 
 test("the lag grows through failed reads, and is then the time of the last one", () => {

@@ -20,6 +20,8 @@ export interface LearnerPorts {
   isCutOff(): boolean;
   isOverQuota(): boolean;
   isOutOfMemory(): boolean;
+  /** A replica that was out of memory serves again only once this is false, so that its clients do not come and go. */
+  isNearlyOutOfMemory(): boolean;
   /** The least that is free on the disks of the log and the database; Infinity if that is unknown. */
   diskFreeBytes(): number;
   linearizableRead(done: ReadDone): void;
@@ -65,6 +67,11 @@ export class LearnerMonitor {
   /** Why the replica turns its clients away; undefined while it does not. */
   get refusal(): string | undefined {
     return this.#shortage && shortageTexts[this.#shortage];
+  }
+
+  /** Whether the member is a replica that has heard from no leader for an election timeout. */
+  get isCutOff(): boolean {
+    return this.isReplica && this.#isCutOff;
   }
 
   /** Whether the member is a replica that has a leader, and enough disk space and memory. */
@@ -119,9 +126,9 @@ export class LearnerMonitor {
   }
 
   #findShortage(): ReplicaView["shortage"] {
-    const { diskFreeBytes, diskReserveBytes, isOutOfMemory } = this.#ports;
+    const { diskFreeBytes, diskReserveBytes, isOutOfMemory, isNearlyOutOfMemory } = this.#ports;
     if (diskFreeBytes() < diskReserveBytes * (this.#shortage === "disk" ? resumeFactor : 1)) return "disk";
-    return isOutOfMemory() ? "memory" : undefined;
+    return isOutOfMemory() || (this.#shortage === "memory" && isNearlyOutOfMemory()) ? "memory" : undefined;
   }
 
   /** A heartbeat gives the commit index only up to the end of the replica's own log, so the lag takes a read to find. */
@@ -130,6 +137,8 @@ export class LearnerMonitor {
     const { clock, linearizableRead } = this.#ports;
     const beganMs = clock.now();
     this.#readingSinceMs ??= beganMs;
+    // Without a leader the read would only time out, and the reads of clients would wait behind it.
+    if (this.#isCutOff) return;
     this.#isReading = true;
     linearizableRead((refusal) => {
       this.#isReading = false;

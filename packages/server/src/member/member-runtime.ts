@@ -280,6 +280,7 @@ export class MemberRuntime {
       isCutOff: () => this.consensus.isCutOff,
       isOverQuota: () => !quota.fits(this.database.backend, 0),
       isOutOfMemory: () => quota.isOutOfMemory,
+      isNearlyOutOfMemory: () => this.#memoryQuota?.isNearlyExceeded === true,
       diskFreeBytes: () =>
         Math.min(...[wal.freeBytes(), this.database.database.diskFreeBytes()].filter((bytes) => bytes !== undefined)),
       linearizableRead: (done) => this.consensus.linearizableRead(done),

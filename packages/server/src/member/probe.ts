@@ -32,6 +32,7 @@ export function memberProbe(member: Member, isServingClients: () => boolean = ()
     linearizableRead: () =>
       new Promise((resolve) => {
         if (member.learner.refusal !== undefined) return resolve(member.learner.refusal);
+        if (member.learner.isCutOff) return resolve(textOf("noLeader"));
         member.linearizableRead((refusal) => {
           if (refusal !== undefined) return resolve(textOf(refusal));
           resolve(isServingClients() ? undefined : notServing);

@@ -98,6 +98,15 @@ test("damage in an early segment does not hide the entries of a later one", asyn
   expect((await salvaged([await directory(early), later])).values.a).toBe("third");
 });
 
+test("a learner cannot know of the latest writes, unless a voter's directory is given too", async () => {
+  const learner = await directory(early, { nodeId: 2n, learners: [2n] });
+  const voter = await directory(early, { learners: [2n] });
+  expect((await salvaged([learner])).lines).toEqual([
+    expect.stringMatching(/^warning: .*latest writes may be missing/),
+  ]);
+  expect((await salvaged([learner, voter])).lines).toEqual([]);
+});
+
 const founders = (...names) => names.map((name, at) => ({ id: BigInt(at + 1), json: `{"name":"${name}"}` }));
 
 test("founders that gave each other different names have one history", async () => {

@@ -1,8 +1,11 @@
 /** Finds the databases that a salvage can start from, and the entries that follow each. */
 
+import { latin1FromBytes } from "@etcd-ts/api";
+import { decodeMetadata } from "@etcd-ts/api/etcdserverpb";
 import type { Entry } from "@etcd-ts/raft";
 import { readMain } from "@etcd-ts/store/internal/rows";
 import type { MemberConfig } from "../config/member-config.js";
+import { tableNames } from "../database.js";
 import { keyTable } from "../storage/checksums/verify-tables.js";
 import { type Candidate, type Directory, refuseStrangers } from "./agreement.js";
 import type { Report } from "./findings.js";
@@ -32,6 +35,10 @@ export interface Plan {
   /** The result may lack these, but they cannot be applied to it. */
   readonly unapplied: readonly Entry[];
 }
+
+const onlyLearnersWarning =
+  "all usable databases are those of learners or replicas, for which no write waits, so the latest writes may be " +
+  "missing; add the data directory of a voter if one is left";
 
 /**
  * The best start is the newest database that is not outvoted. `configs` has all directories, also those without a usable database,
@@ -63,6 +70,7 @@ export async function plan(
   const starts = candidates.map((candidate) => startFrom(candidate, logs)).sort(bestFirst);
   const best = starts.reduce((newest, start) => (isNewerWithoutIndex(start, newest) ? start : newest));
   logs.reportFaults(best.end ?? 0, report);
+  if (candidates.every(isLearner)) report("warning", onlyLearnersWarning);
   const others = starts.filter((start) => start !== best);
   if (best.end === undefined) {
     const own = directories.find(({ config }) => config === best.source.config)?.runs ?? [];
@@ -77,6 +85,16 @@ export async function plan(
   const missing = `the writes from index ${best.end + 1} to ${reached}`;
   report("lost", `${missing}, so any key may have an older value or have been deleted: no log leads to them`);
   return { best, others, logs, configs, unapplied: logs.beyond(best.end) };
+}
+
+/** Whether the database lists its own member as a learner. The row may be damaged, so it is not parsed. */
+function isLearner({ source, tables: { owner } }: Candidate): boolean {
+  if (owner === undefined) return false;
+  const id = decodeMetadata(owner).nodeId.toString(16);
+  for (const { key, value } of rowsIn(source.rows, tableNames.indexOf("members"))) {
+    if (latin1FromBytes(key) === id) return latin1FromBytes(value).includes('"isLearner":true');
+  }
+  return false;
 }
 
 function startFrom(candidate: Candidate, logs: Logs): Start {

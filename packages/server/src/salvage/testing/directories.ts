@@ -42,6 +42,10 @@ export interface DirectoryOptions {
   /** Entries in one commit, which decides how blocks are cut. */
   readonly commitEntries?: number;
   readonly clusterId?: bigint;
+  /** The member that owns the directory. It is 1 by default. */
+  readonly nodeId?: bigint;
+  /** The member list of the database has these learners. */
+  readonly learners?: readonly bigint[];
   /** The log's commit index. By default all entries are committed. */
   readonly commit?: number;
   /** The entries from this index on have term 2. */
@@ -76,7 +80,7 @@ export async function writeDirectory(
   const entries = [...added, ...proposed];
   const member = `${dataDir}/member`;
   mkdirSync(`${member}/lmdb-1`, { recursive: true });
-  const metadata = newLogMetadata(env.random, { nodeId: 1n, clusterId });
+  const metadata = newLogMetadata(env.random, { nodeId: log.nodeId ?? 1n, clusterId });
   const wal = await Wal.create(env, `${member}/wal`, metadata, { segmentSizeBytes: 1 << 20 });
   const state = { term: entries.at(-1)?.term ?? 1, vote: 1n, commit };
   if (purged > 0) await wal.saveSnapshot({ index: purged, term: 1, confState: { ...emptyConfState, voters: [1n] } });
@@ -86,6 +90,9 @@ export async function writeDirectory(
   const database = await env.openDatabase(`${member}/lmdb-1`, { format });
   await writeOwner(database, metadata);
   const backend = new BufferedBackend({ ...env, database, onFailure: () => {} });
+  for (const id of log.learners ?? []) {
+    backend.put("members", bytesFromLatin1(id.toString(16)), bytesFromLatin1(`{"id":${id},"isLearner":true}`));
+  }
   const { machine } = restoreState(env, configOf(dataDir), { backend, assigned: undefined });
   for (const entry of entries.slice(founders.length, applied)) {
     machine.apply(entry, { shouldApply: true, wantsResult: () => false, nowMs: 0 }, Number.POSITIVE_INFINITY);
