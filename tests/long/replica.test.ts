@@ -151,7 +151,7 @@ test("cut off from the leader it reports none, and a backup from it is not curre
   expect(await own.kv.getText("key", { serializable: true })).toBe("value");
   expect(await readiness(replica)).not.toBe(200);
   expect(await backUp()).toContain("which has no quorum");
-  expect(await lagOf(replica)).toBeGreaterThan(5);
+  await expect.poll(() => lagOf(replica)).toBeGreaterThan(5);
 
   process.kill(voter.process.pid, "SIGCONT");
   await expect.poll(() => readiness(replica)).toBe(200);
