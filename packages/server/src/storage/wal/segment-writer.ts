@@ -12,8 +12,8 @@ import type { SegmentName } from "./names.js";
 
 const zeroPieceBytes = 1 << 20;
 /**
- * The zeros stay ahead of the log by as many bytes as were written since the segment was opened, within these bounds. A
- * member that has just started, or writes little, thus spends little on them.
+ * The zeros stay ahead of the log by as many bytes as were written since `#smallFrom`, within these bounds. A member that
+ * has just started, or has just ended a bulk load, thus spends little on them.
  */
 const aheadBytesMin = 1 << 20;
 const aheadBytesMax = 8 << 20;
@@ -27,7 +27,8 @@ export class SegmentWriter {
   readonly name: SegmentName;
   readonly #file: DiskFile;
   readonly #lock: DiskLock;
-  readonly #openedAt: number;
+  /** Where the segment was opened, or where its batches were last large. */
+  #smallFrom: number;
   #offset: number;
   /** The file is written up to this offset. Beyond it there is only the piece that is being filled. */
   #filled: number;
@@ -50,7 +51,7 @@ export class SegmentWriter {
     this.name = options.name;
     this.#file = options.file;
     this.#lock = options.lock;
-    this.#openedAt = options.offset;
+    this.#smallFrom = options.offset;
     this.#offset = options.offset;
     this.#filled = Math.max(options.offset, options.filled ?? 0);
     this.#meanBatchBytes = options.previous === undefined ? 0 : options.previous.#meanBatchBytes;
@@ -115,6 +116,7 @@ export class SegmentWriter {
   #advance(size: number): void {
     this.#offset += size;
     this.#meanBatchBytes += (size - this.#meanBatchBytes) * batchWeight;
+    if (this.hasLargeBatches) this.#smallFrom = this.#offset;
     this.#filled = Math.max(this.#filled, this.#offset);
     if (this.#filling === undefined) this.#fillNext();
   }
@@ -124,7 +126,7 @@ export class SegmentWriter {
   }
 
   #fillNext(): void {
-    const aheadBytes = Math.min(Math.max(this.#offset - this.#openedAt, aheadBytesMin), aheadBytesMax);
+    const aheadBytes = Math.min(Math.max(this.#offset - this.#smallFrom, aheadBytesMin), aheadBytesMax);
     const due = Math.min(this.#fillTo, this.#offset + aheadBytes);
     if (this.#stopped || this.#failure !== undefined || this.#filled >= due || this.hasLargeBatches) return;
     const length = Math.min(zeroPieceBytes, this.#fillTo - this.#filled);

@@ -72,6 +72,18 @@ describe("a log", () => {
       await opened.wal.close();
     }));
 
+  test("writes only a few zeros when a bulk load ends, however full the segment is", () =>
+    withDirectory(async (root) => {
+      const directory = `${root}/wal`;
+      const wal = await Wal.create(testEnv(), directory, metadata, { segmentSizeBytes: 16 << 20 });
+      const sizes = [...Array(10).fill(1 << 20), ...Array(80).fill(10)];
+      for (const [i, size] of sizes.entries()) await wal.save(state(i), [entry(i + 1, 1, size)]);
+      const fileBytes = readdirSync(directory).reduce((sum, name) => sum + statSync(`${directory}/${name}`).size, 0);
+      const zeroBytes = fileBytes - wal.syncedEnd.offset;
+      await wal.close();
+      expect(zeroBytes).toBeLessThanOrEqual(3 << 20);
+    }));
+
   test("cuts segments at their size, and opens at a mark in a later one", () =>
     withDirectory(async (root) => {
       const directory = `${root}/wal`;

@@ -528,19 +528,13 @@ export class Wal {
       assert(this.#segment.offset === this.#framedOffset, "every framed byte is written once");
       this.#framer.rewind();
     }
-    this.#preallocateSegment();
-  }
-
-  #preallocateSegment(): void {
-    // Once this segment is half full, fill the next one three times as fast as the log grows, to be ready in time.
-    const behindHalf = this.#segment.offset - this.#segmentSizeBytes / 2;
-    if (behindHalf > 0) this.#preallocator.prepare(this.#segment.hasLargeBatches ? 0 : behindHalf * 3);
+    if (this.#segment.offset > this.#segmentSizeBytes / 2) this.#preallocator.prepare();
   }
 
   async #startSegment(name: SegmentName, parts: readonly Uint8Array[]): Promise<void> {
     const previous = this.#segment;
     await previous.finish();
-    const { path, file, filled } = await this.#preallocator.take({ mustBeFilled: !previous.hasLargeBatches });
+    const { path, file, filled } = await this.#preallocator.take();
     await file.writeAndSync(0, parts);
     await this.#disk.rename(path, joinPath(this.#directory, name.name));
     await this.#disk.syncDirectory(this.#directory);
