@@ -50,6 +50,9 @@ interface MessagePlace {
   readonly after: number;
 }
 
+/** While a handler is called with it: a request that was put together in memory of its own. */
+let unsharedRequest: Uint8Array | undefined;
+
 export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   ended = false;
   arrivedMs = 0;
@@ -68,8 +71,6 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   #receiver: StreamReceiver | undefined;
   /** The request message of a unary call has been handed on. */
   #requestSeen = false;
-  /** While the handler is called with it: a request that was put together in memory of its own. */
-  #unsharedRequest: Uint8Array | undefined;
   #paused = false;
   #delivering = false;
   #halfCloseDue = false;
@@ -219,7 +220,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   }
 
   keep(request: Uint8Array): Uint8Array {
-    return request === this.#unsharedRequest ? request : request.slice();
+    return request === unsharedRequest ? request : request.slice();
   }
 
   end(given: Status): void {
@@ -327,9 +328,9 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
       this.arrivedMs = this.#config.connection.nowMs;
       this.#observe(handler.observer);
       this.#observer?.received(message, this.#known);
-      if (mayKeep) this.#unsharedRequest = message;
+      if (mayKeep) unsharedRequest = message;
       handler.handle(this, message);
-      this.#unsharedRequest = undefined;
+      unsharedRequest = undefined;
     }
     return !this.#paused && !this.ended;
   }
