@@ -185,16 +185,39 @@ test("it is known which proposals went to an earlier leader", () => {
   ]);
 });
 
+/** The leader's `count` entries after `index`. Those up to `index` are committed. */
+function append(index: number, count: number, data: Uint8Array) {
+  const entries = Array.from({ length: count }, (_, i) => ({
+    type: EntryType.normal,
+    term: 1,
+    index: index + 1 + i,
+    data,
+  }));
+  return createMessage({ type: MessageType.app, from: 2n, to: 1n, term: 1, logTerm: 1, index, commit: index, entries });
+}
+
+test("a follower that receives a backlog in one turn applies its beginning before it writes the rest", async () => {
+  const { loop, turn, heartbeat, steps } = follower();
+  heartbeat();
+  steps.length = 0;
+  for (let index = 1; index <= 40; index++) loop.step(append(index, 1, new Uint8Array(writeBytesMax / 4)));
+  for (let i = 0; i < 40; i++) {
+    turn();
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+  const firstApplied = steps.findIndex((step) => step.startsWith("applied"));
+  expect(steps.slice(0, firstApplied)).toEqual(["writes", "acknowledged 3"]);
+});
+
 test("what comes in during a write becomes writes of limited size, and is acknowledged when all of them are done", async () => {
   const { loop, turn, heartbeat, steps, writes } = follower();
   heartbeat();
   const data = new Uint8Array(writeBytesMax / 4);
   const count = 40;
-  for (let i = 0; i < count; i++) {
-    const entries = [{ type: EntryType.normal, term: 1, index: 2 + i, data }];
-    loop.step(createMessage({ type: MessageType.app, from: 2n, to: 1n, term: 1, logTerm: 1, index: 1 + i, entries }));
-    // Half of them in one turn, and so in one message to the log.
-    if (i > count / 2) turn();
+  loop.step(append(1, 22, data));
+  for (let index = 23; index <= count; index++) {
+    turn();
+    loop.step(append(index, 1, data));
   }
   for (let i = 0; i < count; i++) {
     await new Promise((resolve) => setImmediate(resolve));
@@ -206,7 +229,7 @@ test("what comes in during a write becomes writes of limited size, and is acknow
   const writesBefore = steps.slice(0, firstAcknowledged).filter((step) => step === "writes").length;
   expect(steps[firstAcknowledged]).toBe("acknowledged 23");
   expect(writes.slice(0, writesBefore).reduce((sum, size) => sum + size, 0)).toBe(22 * data.length);
-  expect(steps.at(-1)).toBe(`acknowledged ${count + 1}`);
+  expect(steps.findLast((step) => step.startsWith("acknowledged"))).toBe(`acknowledged ${count + 1}`);
 });
 
 test.each([

@@ -40,7 +40,7 @@ import {
 import type { Clock, Logger, Timer } from "../env.js";
 import { boundProposal } from "../retries/peer-messages.js";
 import { inLoopBytesMax } from "../storage/wal/wal.js";
-import { type AppendWork, takeAppendWork, writesOf, writtenBytes } from "./append-work.js";
+import { type AppendWork, takeAppendWork, writeBytesMax, writesOf, writtenBytes } from "./append-work.js";
 import { coalesce } from "./coalesce.js";
 import { CommitNotices, unawaitedResponse } from "./commit-notices.js";
 import { DiskStall } from "./disk-stall.js";
@@ -142,6 +142,11 @@ export interface PendingProposal {
 
 /** A read that the chosen quorum has not confirmed after this long is sent to all voters. */
 const askAllAfterMs = 5;
+/**
+ * A follower iterates at once when it has received this much. The entries of one iteration are applied only after all of
+ * them are written, and until then the WAL cannot be purged. A follower that catches up could otherwise fill its disk.
+ */
+const receivedBytesMax = writeBytesMax / 2;
 
 export class RaftLoop {
   readonly #raft: RawNode;
@@ -173,6 +178,8 @@ export class RaftLoop {
   readonly #place = new WritePlace();
   /** The reads whose round began in this iteration. */
   #reads = 0;
+  /** Of the entries that a leader has sent since the last iteration. */
+  #receivedBytes = 0;
   /** Whether other members wait for this one. */
   hasPeers = true;
   /** Whether clients wait for what it applies. */
@@ -256,7 +263,10 @@ export class RaftLoop {
     const refusal = this.#raft.step(message);
     if (message.type === MessageType.appResp && refusal === undefined) this.#acknowledged(message, committed);
     if (refusal !== undefined && isFatalRefusal(refusal)) this.#fail(new LogLostError(refusal.message));
-    this.#pokeIfNeeded();
+    if (message.type === MessageType.app)
+      for (const entry of message.entries) this.#receivedBytes += writtenBytes(entry);
+    if (this.#receivedBytes >= receivedBytesMax) this.#iterate();
+    else this.#pokeIfNeeded();
   }
 
   #acknowledged(response: Message, committedBefore: number): void {
@@ -373,6 +383,7 @@ export class RaftLoop {
 
   #iterate(): void {
     if (this.#stopped) return;
+    this.#receivedBytes = 0;
     try {
       this.#reads = this.#events.beforeIteration();
       this.#hasNewProposals = false;
