@@ -80,6 +80,8 @@ export interface Committed extends DatabaseSize {
     /** The time spent writing and syncing what has changed. */
     readonly writeMs: number;
   };
+  /** @internal The size of the blocks that were written, where the rows are kept in blocks. */
+  readonly writtenBytes?: number;
 }
 
 /**

@@ -47,6 +47,7 @@ export interface WorkerResults {
   readonly commit: {
     readonly stats: readonly TableStats[];
     readonly took: CommitTimes;
+    readonly writtenBytes: number;
     readonly batch: Batch;
     readonly root: Root | undefined;
   };

@@ -84,9 +84,10 @@ function commit({
   const encodeMs = performance.now() - beganMs;
   checkSpace(written.batch, lmdb, { directory, freeMin });
   const { changeMs, writeMs } = commitBatch(written.batch, lmdb);
+  const writtenBytes = output.size;
   output.release();
   const stats = lmdb.tables.map((table) => table.getStats() as TableStats);
-  return { stats, took: { changeMs: encodeMs + changeMs, writeMs }, batch, root: written.root };
+  return { stats, took: { changeMs: encodeMs + changeMs, writeMs }, writtenBytes, batch, root: written.root };
 }
 
 /** Does work that calls lmdb-js: see `gates` in commit-worker.ts. */

@@ -353,10 +353,16 @@ class LmdbDatabase implements RawLmdb {
       { kind: "commit", batch: copies, root: before, isStaged, removal },
       buffersOf(copies),
     );
-    const { stats, took, root, batch: returned } = await (this.#pageCache?.yieldTo(committing) ?? committing);
+    const {
+      stats,
+      took,
+      writtenBytes,
+      root,
+      batch: returned,
+    } = await (this.#pageCache?.yieldTo(committing) ?? committing);
     for (const buffer of buffersOf(returned)) if (buffer.byteLength === pooledBytes) this.#pool.give(buffer);
     this.#guard.checkNow();
-    return { ...databaseSize(stats), took, ...(root === undefined ? {} : { root }) };
+    return { ...databaseSize(stats), took, writtenBytes, ...(root === undefined ? {} : { root }) };
   }
 
   #startedThread(): CommitThread {

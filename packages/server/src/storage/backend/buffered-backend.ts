@@ -22,7 +22,7 @@ import { assert, bytesFromLatin1, compareBytes, latin1FromBytes } from "@etcd-ts
 import type { Backend, BucketName, RecordVisitor, RowVisitor } from "@etcd-ts/store";
 import type { Fetches } from "@etcd-ts/store/internal";
 import { isTombstoneKey, readMain, readSub, writeRevisionKey } from "@etcd-ts/store/internal/rows";
-import { type Database, type DatabaseSize, type PinnedDatabase, tableNames } from "../../database.js";
+import { type Committed, type Database, type DatabaseSize, type PinnedDatabase, tableNames } from "../../database.js";
 import type { Clock, Digest, Timer } from "../../env.js";
 import { readUint64, writeUint64 } from "../../uint64.js";
 import { DeletionLimit, deletionsThatFit } from "./deletion-limit.js";
@@ -170,13 +170,12 @@ export class BufferedBackend implements Backend {
     return this.deletionsAllowed() === 0;
   }
 
-  /** @internal As `throttleDeletions`, but returns how many records may be deleted now. It is infinite on a disk with room. */
+  /** @internal As `throttleDeletions`, but returns how many records may be deleted now. */
   deletionsAllowed(): number {
     const { format } = this.#database;
     const { sizeBytes, fileBytes = sizeBytes } = this.#size;
     const space = { format, fileBytes, freeBytes: this.#database.diskFreeBytes() };
-    const allowed = (): number =>
-      this.#deletions.isReached(this.#current) ? 0 : deletionsThatFit(this.#current, space);
+    const allowed = (): number => Math.min(this.#deletions.left(this.#current), deletionsThatFit(this.#current, space));
     if (allowed() === 0 && this.#current.deletedRecords > 0) this.#startCommit();
     return allowed();
   }
@@ -444,7 +443,7 @@ export class BufferedBackend implements Backend {
     this.#track(stage(generation.encodeSealed([])), this.#takenIndex);
   }
 
-  #track(commit: Promise<DatabaseSize>, index: number): void {
+  #track(commit: Promise<Committed>, index: number): void {
     const beganMs = this.#clock.now();
     this.#isCommitting = true;
     this.#commit = commit.then(
@@ -453,8 +452,10 @@ export class BufferedBackend implements Backend {
     );
   }
 
-  #committed(index: number, size: DatabaseSize, tookMs: number): void {
-    this.#deletions.committed(this.#committing?.deletedRecords ?? 0, tookMs);
+  #committed(index: number, size: Committed, tookMs: number): void {
+    const { deletedRecords = 0, size: rowBytes = 0 } = this.#committing ?? {};
+    const rewrittenBytes = (size.writtenBytes ?? 0) - rowBytes;
+    this.#deletions.committed(deletedRecords, { tookMs, rewrittenBytes, databaseBytes: size.sizeBytes });
     // Readers must see the commit before the buffer forgets it.
     this.#database.refresh();
     this.#committing?.release();

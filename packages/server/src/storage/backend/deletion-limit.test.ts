@@ -1,27 +1,39 @@
 import { expect, test } from "vitest";
 import { DeletionLimit, deletionsThatFit } from "./deletion-limit.js";
 
+const cost = (tookMs: number, rewrittenBytes = 0, databaseBytes = 0) => ({ tookMs, rewrittenBytes, databaseBytes });
+
 function taken(limit: DeletionLimit, puts = 0) {
-  let deletedRecords = 0;
-  while (!limit.isReached({ deletedRecords, operations: puts + deletedRecords })) deletedRecords++;
-  return deletedRecords;
+  return limit.left({ deletedRecords: 0, operations: puts });
 }
 
 test("the limit grows while commits are quick, shrinks when they are slow, and begins low in each compaction", () => {
   const limit = new DeletionLimit(16 << 20);
   const limits = [0, 10, 10, 1000, 20_000].map((tookMs) => {
-    limit.committed(taken(limit), tookMs);
+    limit.committed(taken(limit), cost(tookMs));
     return taken(limit);
   });
-  expect(limits).toEqual([2000, 8000, 8192, 2048, 500]);
-  limit.committed(8000, 10);
-  limit.committed(0, 0);
+  expect(limits).toEqual([800, 3200, 8192, 2048, 200]);
+  limit.committed(8000, cost(10));
+  limit.committed(0, cost(0));
+  expect(taken(limit)).toBe(200);
+});
+
+test("the limit follows the bytes that a commit has rewritten", () => {
+  const limit = new DeletionLimit(16 << 20);
+  limit.committed(1000, cost(10, 4 << 20));
   expect(taken(limit)).toBe(500);
+  expect(limit.left({ deletedRecords: 300, operations: 300 })).toBe(200);
+  limit.committed(1000, cost(10, 4 << 20, 256 << 20));
+  expect(taken(limit)).toBe(2000);
+  // Rows that compress take less than their size.
+  limit.committed(1000, cost(10, -1000));
+  expect(taken(limit)).toBe(4000);
 });
 
 test("deletions stay ahead of the puts on a slow disk", () => {
   const limit = new DeletionLimit(16 << 20);
-  limit.committed(500, 5000);
+  limit.committed(500, cost(5000));
   expect(taken(limit, 3000)).toBe(6000);
 });
 

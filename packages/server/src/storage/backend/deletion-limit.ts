@@ -1,7 +1,7 @@
 /**
  * How many deleted records one commit may take. Each can make it read a block from the disk and rewrite that, and writers
  * wait when a commit takes so long that the buffer behind it fills. The cost varies a thousandfold with the size of the
- * rows and with the page cache, so each compaction begins with few, and the limit follows what its commits took.
+ * rows and with the page cache, so each compaction begins with few, and the limit follows what its commits took and wrote.
  * On a disk that is nearly full, what is rewritten must also fit.
  */
 
@@ -15,9 +15,22 @@ const rewrittenBytesMax = 64 << 10;
 const deletionBytes = rewrittenBytesMax / 32;
 /** In format 1 each deletion can change a page. */
 const pageBytes = 4096;
-const firstLimit = 500;
+const firstLimit = 200;
 const commitMsTarget = 250;
+/**
+ * A commit holds the rewritten blocks in memory twice, and malloc keeps much of that afterwards. A large database may
+ * rewrite a share of its size instead, because small commits would write its branches again and again.
+ */
+const rewrittenBytesTargetMin = 2 << 20;
+const rewrittenShareTarget = 1 / 32;
 const growthMax = 4;
+
+interface CommitCost {
+  readonly tookMs: number;
+  /** What the commit wrote beyond the size of its new rows. It is negative when those compress. */
+  readonly rewrittenBytes: number;
+  readonly databaseBytes: number;
+}
 
 export class DeletionLimit {
   readonly #limitMax: number;
@@ -27,13 +40,19 @@ export class DeletionLimit {
     this.#limitMax = commitBytes / deletionBytes;
   }
 
-  /** However slow the disk is, a commit may delete twice as many records as it writes, so that a compaction keeps up. */
-  isReached({ deletedRecords, operations }: Pick<Generation, "deletedRecords" | "operations">): boolean {
-    return deletedRecords >= Math.min(this.#limitMax, Math.max(this.#limit, 2 * (operations - deletedRecords)));
+  /**
+   * How many more records the generation may delete. However slow the disk is, a commit may delete twice as many records as
+   * it writes, so that a compaction keeps up.
+   */
+  left({ deletedRecords, operations }: Pick<Generation, "deletedRecords" | "operations">): number {
+    const limit = Math.min(this.#limitMax, Math.max(this.#limit, 2 * (operations - deletedRecords)));
+    return Math.max(0, Math.ceil(limit) - deletedRecords);
   }
 
-  committed(deletedRecords: number, tookMs: number): void {
-    this.#limit = Math.max(firstLimit, deletedRecords * Math.min(growthMax, commitMsTarget / tookMs));
+  committed(deletedRecords: number, { tookMs, rewrittenBytes, databaseBytes }: CommitCost): void {
+    const bytesTarget = Math.max(rewrittenBytesTargetMin, databaseBytes * rewrittenShareTarget);
+    const growth = Math.min(growthMax, commitMsTarget / tookMs, bytesTarget / Math.max(rewrittenBytes, 0));
+    this.#limit = Math.max(firstLimit, deletedRecords * growth);
   }
 }
 

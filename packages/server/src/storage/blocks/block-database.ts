@@ -316,7 +316,7 @@ export class BlockDatabase implements RowStore, DatabaseIntegrity {
       limits: this.#options.limits,
       freeBytes: this.diskFreeBytes(),
     });
-    return { ...(await this.#store.commit(batch)), root };
+    return { ...(await this.#store.commit(batch)), writtenBytes: batchSize(batch), root };
   }
 
   #readerOf(root: Root): TreeReader {
