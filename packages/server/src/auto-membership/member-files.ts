@@ -5,6 +5,7 @@ import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import { type Disk, DiskError, type Env } from "../env.js";
 import { WalError } from "../storage/wal/errors.js";
+import { isFreeForLog } from "../storage/wal/first-segment.js";
 import { listSegments, readSegment } from "../storage/wal/log-reader.js";
 import { RecordType } from "../storage/wal/record.js";
 import { Wal } from "../storage/wal/wal.js";
@@ -18,6 +19,13 @@ const keptNames = /^(\.|lost\+found$|set-aside(\.tmp)?$)/;
 export async function memberFiles(disk: Disk, { dataDir, walDir }: Directories): Promise<"log" | "leftovers" | "none"> {
   if (await Wal.exists(disk, walDir ?? `${dataDir}/member/wal`)) return "log";
   return (await disk.list(`${dataDir}/member`)).every((name) => name === "LOCK") ? "none" : "leftovers";
+}
+
+/** Rejects if a `--wal-dir` without a log has files beside which none would be made. */
+export async function refuseOtherFiles(disk: Disk, walDir: string): Promise<void> {
+  if (await isFreeForLog(disk, walDir)) return;
+  const advice = `use a new one, such as --wal-dir=${walDir.replace(/\/+$/, "")}/wal`;
+  throw new WalError("exists", `the log needs a directory without other files; ${advice}`, walDir);
 }
 
 /** The cluster id in the header of the log, for a member that is not open. It is undefined if that cannot be read. */
