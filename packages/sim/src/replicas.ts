@@ -1,7 +1,6 @@
 /**
  * The operator of a run's replicas. It adds each as a learner and starts it a little later. A replica that
- * was removed, as `--join` does with a silent one, is replaced by a new machine. No replica may ever be promoted, or be
- * named by an alarm.
+ * was removed is replaced by a new machine. No replica may ever be promoted, or be named by an alarm.
  */
 
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";

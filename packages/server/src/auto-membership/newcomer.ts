@@ -2,14 +2,13 @@
 
 import { waitingToJoin } from "@etcd-ts/api/internal";
 import { shownUrl } from "@etcd-ts/cli/internal";
-import type { Random } from "../env.js";
 import { hexId } from "../peers/identity.js";
 import { parseMembers } from "../peers/member-list.js";
 import { founderUrls, higherOrdinalUrls, listsUrl } from "./addresses.js";
 import { chooseCluster, isUnrelated, type MemberContact, type Seeker } from "./cluster-choice.js";
 import { isStranger } from "./cluster-name.js";
-import { hex } from "./exchange.js";
 import { completedFounding, nextFoundingStep, survivorUrls } from "./founding.js";
+import { drawJoinId } from "./join-id.js";
 import { type AgreedRecord, type Decision, writeRecord } from "./join-record.js";
 import { type Contact, type Founding, idOf, type MemberStatus, tableOf, type WaitingStatus } from "./messages.js";
 import { advertisedUrls, hasFewFounders, type JoinParts, longListenMs, sleep } from "./parts.js";
@@ -55,7 +54,7 @@ export class Newcomer {
     this.#firstContacts = contacts;
     this.#formerClusterId = formerClusterId;
     this.#forceId = forceId ?? parts.history.ids.forceId;
-    this.#id = agreed?.id ?? randomId(parts.env.random);
+    this.#id = agreed?.id ?? hexId(drawJoinId(parts.env.random));
     this.#agreed = agreed?.founding;
   }
 
@@ -158,7 +157,7 @@ export class Newcomer {
   #join(members: readonly MemberStatus[]): Decision | string {
     const id = this.#id;
     if (members.some(({ isSubjectRemoved }) => isSubjectRemoved)) {
-      this.#id = randomId(this.#parts.env.random);
+      this.#id = hexId(drawJoinId(this.#parts.env.random));
       this.#agreed = undefined;
       return "the cluster has removed the id that it had given to this member";
     }
@@ -253,9 +252,4 @@ export class Newcomer {
     this.#logged = { reason, at: clock.now() };
     logger.log("info", "automatic membership: waiting to found or join a cluster", { reason });
   }
-}
-
-/** Raft reserves 0 and the highest ids. */
-function randomId(random: Random): string {
-  return hexId((idOf(hex(random.bytes(8))) >> 1n) | 1n);
 }

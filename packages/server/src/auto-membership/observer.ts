@@ -5,6 +5,7 @@ import type { Member as ClusterMember } from "@etcd-ts/store";
 import type { Member } from "../member/member.js";
 import { hexId } from "../peers/identity.js";
 import { founderUrls, ordinalOf } from "./addresses.js";
+import { isJoinId } from "./join-id.js";
 import { type Contact, idOf, type StatusRequest, type WaitingStatus } from "./messages.js";
 import type { JoinParts, RunningMember } from "./parts.js";
 import type { Candidate, ObservedMember, Situation } from "./plan.js";
@@ -148,7 +149,7 @@ export class Observer {
     const isConnected = isActive || this.#peers.connectedSince(id) !== undefined;
     // Any web server responds with 404, so that shows a member without `--join` only while Raft is connected to it.
     const responds = status !== undefined || (contact !== undefined && isConnected);
-    // A replica may work although the leader's requests do not reach it, or time out on a saturated link.
+    // A learner may work although the leader's requests do not reach it, or time out on a saturated link.
     const isFollowingLearner = member.membership.member(id)?.isLearner === true && member.hasHeardFrom(id);
     const match = member.raftStatus().progress.find((each) => each.id === id)?.match ?? 0;
     const keepsUp = isConnected && match > 0 && match >= this.#expectedIndex;
@@ -168,6 +169,7 @@ export class Observer {
       ...this.#candidate(id, history?.status?.name ?? name, peerUrls),
       isLearner,
       isManaged: this.isManaged(id),
+      hasJoinId: isJoinId(id),
       healthyMs: elapsed(history?.healthySince),
       silentMs: elapsed(history?.silentSince),
     };

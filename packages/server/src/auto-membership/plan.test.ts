@@ -22,8 +22,9 @@ function situation(members, clusterSize, { hasOrdinals = false, ...more } = {}) 
   return {
     members: members.split(" ").map((text, n) => ({
       ...candidate(n, hasOrdinals ? { ordinal: n } : {}),
-      ...states[text.replace("learner:", "")],
-      isLearner: text.startsWith("learner:"),
+      ...states[text.replace(/^\w+:/, "")],
+      isLearner: text.includes(":"),
+      hasJoinId: !text.startsWith("replica:"),
     })),
     ...{ leaderId: 1n, applicants: [], clusterSize, clusterSizeAgeMs: stableMs, stableMs, deadMs, learnersMax: 1 },
     ...more,
@@ -55,16 +56,17 @@ test.each([
   ["stable stable dead learner:stable", 3, {}, "remove-dead m2"],
   ["stable stable absent learner:stable", 3, {}, "wait"],
   ["stable stable stable learner:stable", 3, {}, "remove-learner m3"],
-  // A replica is a learner that runs without --join. Before its first start and during a restart it is silent.
-  ["stable stable stable learner:unmanaged", 3, {}, undefined],
-  ["stable stable stable learner:restarting", 3, {}, undefined],
   ["stable stable stable learner:absent", 3, {}, undefined],
   ["stable stable stable learner:dead", 3, {}, "remove-learner m3"],
-  ["stable stable dead learner:unmanaged", 3, {}, undefined],
-  ["stable stable dead learner:unmanaged", 3, { ...spare, learnersMax: 2 }, "add-learner m7"],
-  ["stable stable dead learner:absent", 3, { ...spare, learnersMax: 2 }, "add-learner m7"],
-  ["stable stable dead learner:unmanaged learner:stable", 3, { learnersMax: 2 }, "remove-dead m2"],
-  ["stable stable learner:unmanaged learner:stable", 3, { learnersMax: 2 }, "promote m3"],
+  ["stable stable stable replica:unmanaged", 3, {}, undefined],
+  ["stable stable stable replica:restarting", 3, {}, undefined],
+  ["stable stable stable replica:dead", 3, {}, undefined],
+  ["stable stable replica:dead learner:dead", 3, { ...spare, learnersMax: 2 }, "remove-learner m3"],
+  ["stable stable dead replica:unmanaged", 3, {}, undefined],
+  ["stable stable dead replica:unmanaged", 3, { ...spare, learnersMax: 2 }, "add-learner m7"],
+  ["stable stable dead replica:dead", 3, { ...spare, learnersMax: 2 }, "add-learner m7"],
+  ["stable stable dead replica:unmanaged learner:stable", 3, { learnersMax: 2 }, "remove-dead m2"],
+  ["stable stable replica:unmanaged learner:stable", 3, { learnersMax: 2 }, "promote m3"],
   ["stable learner:dead learner:fresh", 3, { ...spare, learnersMax: 2 }, "wait"],
   ["stable stable stable stable stable", 3, {}, "remove-surplus m4"],
   ["stable stable stable stable stable", 3, { clusterSizeAgeMs: stableMs - 1 }, "wait"],
@@ -80,10 +82,13 @@ test.each([
   expect(plan && [plan.kind, plan.subject?.name ?? []].flat().join(" ")).toBe(expected);
 });
 
-test("a replica that takes the last place for a learner stays, and the reason names the flag", () => {
-  const plan = planStep(situation("stable stable dead learner:unmanaged", 3, spare));
-  expect(plan).toEqual({ kind: "wait", reason: expect.stringContaining("--max-learners") });
-});
+test.each(["unmanaged", "dead"])(
+  "a replica that is %s keeps the last place, and the reason names the flag",
+  (state) => {
+    const plan = planStep(situation(`stable stable dead replica:${state}`, 3, spare));
+    expect(plan).toEqual({ kind: "wait", reason: expect.stringContaining("--max-learners") });
+  },
+);
 
 test("in every cluster of up to four voters, no step lacks a quorum or lowers the failure tolerance while a voter is unhealthy", () => {
   const names = Object.keys(states);

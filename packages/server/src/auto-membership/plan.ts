@@ -18,6 +18,8 @@ export interface ObservedMember extends Candidate {
   readonly isLearner: boolean;
   /** It responds, and runs with `--join`. */
   readonly isManaged: boolean;
+  /** Its id was drawn by a process with `--join`, so it is no learner that an operator has added. */
+  readonly hasJoinId: boolean;
   /** Says how long the member has responded and kept up with the log. It is undefined if it does not now. */
   readonly healthyMs: number | undefined;
   /** Says how long nothing has responded under the member's id. It is undefined while something responds. */
@@ -78,14 +80,14 @@ function planForApplicant(situation: Situation, applicant: Candidate): Plan | un
   const waitForLearner = wait("A new member waits for the current learner.");
   if (learners.some(({ isManaged }) => isManaged)) return waitForLearner;
   if (learners.length < situation.learnersMax) return { kind: "add-learner", subject: applicant };
-  const dead = learners.find((learner) => isDead(situation, learner));
+  const dead = learners.find((learner) => isDeadNewcomer(situation, learner));
   if (dead !== undefined) return { kind: "remove-learner", subject: dead };
   // A silent learner may be a new member that is still starting.
-  if (learners.some(({ silentMs }) => silentMs !== undefined)) return waitForLearner;
+  if (learners.some(({ hasJoinId, silentMs }) => hasJoinId && silentMs !== undefined)) return waitForLearner;
   return wait("A new member cannot join until --max-learners is raised on all members, or a learner is removed.");
 }
 
-/** A learner that runs without `--join`, such as a replica, is left to the operator who added it until it is dead. */
+/** A learner that runs without `--join`, such as a replica, is left to the operator who added it. */
 function planForLearner(situation: Situation, learner: ObservedMember): Plan | undefined {
   const hasRoom = vacancies(situation) > 0 && !isBeyondSize(situation, learner);
   // A new leader has not yet seen for how long a voter has been silent, so it keeps the replacement.
@@ -93,7 +95,7 @@ function planForLearner(situation: Situation, learner: ObservedMember): Plan | u
     !hasRoom &&
     situation.clusterSizeAgeMs >= situation.stableMs &&
     (isBeyondSize(situation, learner) || votersOf(situation).every((voter) => isStable(situation, voter)));
-  if (isUnneeded && (learner.isManaged || isDead(situation, learner))) {
+  if (isUnneeded && (learner.isManaged || isDeadNewcomer(situation, learner))) {
     return { kind: "remove-learner", subject: learner };
   }
   if (!learner.isManaged || isBeyondSize(situation, learner)) return undefined;
@@ -174,6 +176,11 @@ function isAbsent({ stableMs }: Situation, { silentMs }: ObservedMember): boolea
 
 function isDead({ deadMs }: Situation, { silentMs }: ObservedMember): boolean {
   return silentMs !== undefined && silentMs >= deadMs;
+}
+
+/** A silent replica may only be cut off, and would lose its data by a removal. */
+function isDeadNewcomer(situation: Situation, learner: ObservedMember): boolean {
+  return learner.hasJoinId && isDead(situation, learner);
 }
 
 function wait(reason: string): Plan {

@@ -161,16 +161,32 @@ test("a replica that has waited for its turn needs one snapshot, however much wa
   expect(leader.member.connections.isActive(second.member.memberId)).toBe(true);
 });
 
-test("--join keeps a replica that responds to heartbeats, although the leader cannot dial it", async () => {
+test("--join keeps a replica that is cut off for longer than the dead time", async () => {
   const { scenario, cluster, leader, add } = await start({ join: "urls", replicas: 1 });
+  const voters = [...cluster.nodes];
   const replica = await add("r1");
   cluster.boot(replica);
   await scenario.until("the replica serves", 5000, () => replica.serving);
   const id = replica.member.memberId;
-  cluster.fabric.reject(leader.machine.host, replica.machine.host);
-  await scenario.run(4000);
+  for (const { machine } of voters) {
+    cluster.fabric.cut(machine.host, replica.machine.host);
+    cluster.fabric.cut(replica.machine.host, machine.host);
+  }
+  await scenario.run(20_000);
   expect(leader.member.membership.isRemoved(id)).toBe(false);
+  cluster.fabric.heal();
+  await scenario.run(5000);
   expect(await scenario.get(replica)).toMatchObject({ kind: "ok" });
-  scenario.vanish(replica);
-  await scenario.until("the dead replica is removed", 30_000, () => leader.member.membership.isRemoved(id));
+});
+
+test("--join removes a new member that has died as a learner, also under a leader that never saw it", async () => {
+  const { scenario, cluster, leader, follower } = await start({ join: "urls" });
+  const spare = cluster.addNode("n1");
+  spare.clusterSize = 4;
+  cluster.boot(spare);
+  const { membership } = follower.member;
+  await scenario.until("it is a learner", 10_000, () => membership.members().length === 4);
+  scenario.vanish(spare);
+  cluster.crash(leader, { losesPower: false, downMs: 3000 });
+  await scenario.until("it is removed", 30_000, () => membership.members().length === 3);
 });
