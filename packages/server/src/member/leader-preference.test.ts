@@ -43,6 +43,24 @@ describe("pauses", () => {
     expect([one.remainingMs(1n, 0), other.remainingMs(1n, 0), other.attempted(1n, 0)]).toEqual([0, 0, 10_000]);
   });
 
+  test.each([
+    ["a pause that is too long for its attempts", 1n, { remainingMs: 10_001 }],
+    ["a hold that is too long", everyMember, { attempts: 20, remainingMs: holdMs + 1 }],
+    ["too many attempts", 1n, { attempts: 26 }],
+    ["a version that cannot grow", 1n, { version: Number.MAX_SAFE_INTEGER }],
+  ])("%s is ignored", (_, id, fields) => {
+    const pauses = new Pauses();
+    pauses.merge(new Map([[id, { version: 1, attempts: 1, remainingMs: 1, ...fields }]]), [1n], 0);
+    expect(pauses.table(0).size).toBe(0);
+  });
+
+  test("a pause that ended absurdly long ago can still be sent on", () => {
+    const pauses = new Pauses();
+    pauses.merge(new Map([[1n, { version: 1, attempts: 3, remainingMs: Number.MIN_SAFE_INTEGER }]]), [1n], 0);
+    expect(pauses.table(5).get(1n)?.remainingMs).toSatisfy(Number.isSafeInteger);
+    expect(pauses.attempted(1n, 5)).toBe(10_000);
+  });
+
   test("the hold of a later term wins, and only members keep a pause", () => {
     const [one, restarted] = [new Pauses(), new Pauses()];
     for (const term of [2, 3]) one.hold({ durationMs: 0, term }, 0);

@@ -6,6 +6,10 @@
 export const holdMs: number = 10 * 60_000;
 const firstPauseMs = 10_000;
 const calmMs = 24 * 3_600_000;
+/** A member would have to fail for more than five years to get this far. */
+const attemptsMax = 25;
+/** It is far above any Raft term, and leaves room to count on exactly. */
+const versionMax = 2 ** 48;
 
 /** A time during which the leader does not hand over because of a priority. */
 export interface Pause {
@@ -58,12 +62,20 @@ export class Pauses {
 
   /** Takes what is newer in another member's table, and drops the pauses of all but `memberIds`. */
   merge(table: PauseTable, memberIds: readonly bigint[], nowMs: number): void {
-    for (const [id, { version, attempts, remainingMs }] of table) {
-      const isNewer = version > (this.#pauses.get(id)?.version ?? 0);
-      if (isNewer) this.#pauses.set(id, { version, attempts, endMs: nowMs + remainingMs });
+    for (const [id, pause] of table) {
+      const { version, attempts, remainingMs } = pause;
+      if (version <= (this.#pauses.get(id)?.version ?? 0) || !isPossible(id, pause)) continue;
+      // A pause that ended more than a day ago means the same as one that ended a day ago.
+      this.#pauses.set(id, { version, attempts, endMs: nowMs + Math.max(remainingMs, -calmMs) });
     }
     for (const id of this.#pauses.keys()) if (id !== everyMember && !memberIds.includes(id)) this.#pauses.delete(id);
   }
+}
+
+/** Whether the rules can have led to this pause. Any other would spread to all voters, and could block handovers for good. */
+function isPossible(id: bigint, { version, attempts, remainingMs }: Pause): boolean {
+  const lengthMs = id === everyMember ? holdMs : firstPauseMs * 2 ** (attempts - 1);
+  return version <= versionMax && attempts <= attemptsMax && remainingMs <= lengthMs;
 }
 
 /** The states in which a member is not chosen, as it reports them. */
