@@ -107,6 +107,24 @@ test("a learner cannot know of the latest writes, unless a voter's directory is 
   expect((await salvaged([learner, voter])).lines).toEqual([]);
 });
 
+test("only a majority of the voters can know of the latest writes", async () => {
+  const members = { voters: [1n, 2n, 3n], learners: [4n] };
+  const [lagging, other, learner] = [
+    await directory(early, members),
+    await directory(all, { ...members, nodeId: 2n }),
+    await directory(early, { ...members, nodeId: 4n }),
+  ];
+  const warning = expect.stringMatching(/^warning: .* 1 of 3 voters.*latest writes may be missing/);
+  for (const dataDirs of [[lagging], [lagging, lagging], [lagging, learner]])
+    expect((await salvaged(dataDirs)).lines).toEqual([warning]);
+  expect(await salvaged([lagging, other])).toMatchObject({ values: { a: "new" }, lines: [] });
+});
+
+test("voters that only the log has added count too", async () => {
+  const dataDir = await directory(early, { founders: founders("a", "b", "c"), applied: 0 });
+  expect((await salvaged([dataDir])).lines).toEqual([expect.stringContaining("1 of 3 voters")]);
+});
+
 const founders = (...names) => names.map((name, at) => ({ id: BigInt(at + 1), json: `{"name":"${name}"}` }));
 
 test("founders that gave each other different names have one history", async () => {

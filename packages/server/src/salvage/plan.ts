@@ -1,16 +1,14 @@
 /** Finds the databases that a salvage can start from, and the entries that follow each. */
 
-import { latin1FromBytes } from "@etcd-ts/api";
-import { decodeMetadata } from "@etcd-ts/api/etcdserverpb";
 import type { Entry } from "@etcd-ts/raft";
 import { readMain } from "@etcd-ts/store/internal/rows";
 import type { MemberConfig } from "../config/member-config.js";
-import { tableNames } from "../database.js";
 import { keyTable } from "../storage/checksums/verify-tables.js";
 import { type Candidate, type Directory, refuseStrangers } from "./agreement.js";
 import type { Report } from "./findings.js";
 import { LogTail } from "./log-tail.js";
 import { Logs } from "./logs.js";
+import { warnWithoutMajority } from "./majority.js";
 import { MendedRows } from "./mended-rows.js";
 import { type SalvageEnv, type Source, walDirectoryOf } from "./source.js";
 import { StateRows } from "./state-rows.js";
@@ -36,10 +34,6 @@ export interface Plan {
   readonly unapplied: readonly Entry[];
 }
 
-const onlyLearnersWarning =
-  "all usable databases are those of learners or replicas, for which no write waits, so the latest writes may be " +
-  "missing; add the data directory of a voter if one is left";
-
 /**
  * The best start is the newest database that is not outvoted. `configs` has all directories, also those without a usable database,
  * and `sources` is not empty. Rejects when they are not of one history.
@@ -50,11 +44,12 @@ export async function plan(
   sources: readonly Source[],
   report: Report,
 ): Promise<Plan> {
-  const candidates = sources.map((source): Candidate => {
+  const ignore = (): void => {};
+  const mended = (source: Source): MendedRows => {
     const others = sources.filter((other) => other !== source);
-    const ignore = (): void => {};
-    return { source, tables: new StateRows(new MendedRows(source, others, env.codec.crc32c, ignore), ignore) };
-  });
+    return new MendedRows(source, others, env.codec.crc32c, ignore);
+  };
+  const candidates = sources.map((source): Candidate => ({ source, tables: new StateRows(mended(source), ignore) }));
   const from = Math.min(...candidates.map(indexOf));
   const directories: Directory[] = [];
   for (const config of configs) {
@@ -70,8 +65,8 @@ export async function plan(
   const starts = candidates.map((candidate) => startFrom(candidate, logs)).sort(bestFirst);
   const best = starts.reduce((newest, start) => (isNewerWithoutIndex(start, newest) ? start : newest));
   logs.reportFaults(best.end ?? 0, report);
-  if (candidates.every(isLearner)) report("warning", onlyLearnersWarning);
   const others = starts.filter((start) => start !== best);
+  warnWithoutMajority(directories, { rows: mended(best.source), entries: best.entries }, report);
   if (best.end === undefined) {
     const own = directories.find(({ config }) => config === best.source.config)?.runs ?? [];
     return { best, others, logs, configs, unapplied: logs.beyond(Math.max(0, ...own.map(({ mark }) => mark.index))) };
@@ -85,16 +80,6 @@ export async function plan(
   const missing = `the writes from index ${best.end + 1} to ${reached}`;
   report("lost", `${missing}, so any key may have an older value or have been deleted: no log leads to them`);
   return { best, others, logs, configs, unapplied: logs.beyond(best.end) };
-}
-
-/** Whether the database lists its own member as a learner. The row may be damaged, so it is not parsed. */
-function isLearner({ source, tables: { owner } }: Candidate): boolean {
-  if (owner === undefined) return false;
-  const id = decodeMetadata(owner).nodeId.toString(16);
-  for (const { key, value } of rowsIn(source.rows, tableNames.indexOf("members"))) {
-    if (latin1FromBytes(key) === id) return latin1FromBytes(value).includes('"isLearner":true');
-  }
-  return false;
 }
 
 function startFrom(candidate: Candidate, logs: Logs): Start {

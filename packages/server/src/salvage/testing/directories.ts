@@ -44,6 +44,8 @@ export interface DirectoryOptions {
   readonly clusterId?: bigint;
   /** The member that owns the directory. It is 1 by default. */
   readonly nodeId?: bigint;
+  /** The member list of the database has these voters. By default it has member 1. */
+  readonly voters?: readonly bigint[];
   /** The member list of the database has these learners. */
   readonly learners?: readonly bigint[];
   /** The log's commit index. By default all entries are committed. */
@@ -90,8 +92,10 @@ export async function writeDirectory(
   const database = await env.openDatabase(`${member}/lmdb-1`, { format });
   await writeOwner(database, metadata);
   const backend = new BufferedBackend({ ...env, database, onFailure: () => {} });
-  for (const id of log.learners ?? []) {
-    backend.put("members", bytesFromLatin1(id.toString(16)), bytesFromLatin1(`{"id":${id},"isLearner":true}`));
+  const { voters = [1n], learners = [] } = log;
+  for (const id of [...voters, ...learners]) {
+    const json = `{"id":${id},"isLearner":${learners.includes(id)}}`;
+    backend.put("members", bytesFromLatin1(id.toString(16)), bytesFromLatin1(json));
   }
   const { machine } = restoreState(env, configOf(dataDir), { backend, assigned: undefined });
   for (const entry of entries.slice(founders.length, applied)) {
