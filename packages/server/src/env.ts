@@ -230,8 +230,11 @@ export interface PostResponse {
   readonly body: Uint8Array;
 }
 
-/** A request for a stream; `timeoutMs` is for the head of the response. */
-export type StreamRequest = Pick<PostRequest, "url" | "method" | "headers" | "timeoutMs" | "trailers">;
+/** A request for a stream; `timeoutMs` and `signal` are for the head of the response. */
+export type StreamRequest = Pick<
+  PostRequest,
+  "url" | "method" | "headers" | "timeoutMs" | "connectTimeoutMs" | "signal" | "trailers"
+>;
 
 /** A long-lived response body. `onData` is called in order; `onEnd` once, with the error that ended it, if any. */
 export interface PeerStream {

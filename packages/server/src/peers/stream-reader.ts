@@ -16,6 +16,8 @@ import { type StreamDecoder, StreamFormatError } from "./stream-codec.js";
 import type { UrlPicker } from "./url-picker.js";
 
 export const dialRetryMs = 100;
+/** Source: etcd client/pkg/transport/transport.go, TLSHandshakeTimeout. */
+const handshakeTimeoutMs = 10_000;
 
 export interface StreamReaderPorts {
   readonly clock: Clock;
@@ -41,7 +43,7 @@ export class StreamReader {
   #lastHeardAt = 0;
   /** Status of the last response, if it was a refusal: it is logged when it changes, not ten times a second. */
   #refusedWith: number | undefined;
-  #stopped = false;
+  readonly #stopping = new AbortController();
 
   constructor(
     ports: StreamReaderPorts,
@@ -66,23 +68,19 @@ export class StreamReader {
   }
 
   stop(): void {
-    this.#stopped = true;
+    this.#stopping.abort(new Error("the stream reader has stopped"));
     this.#timer?.cancel();
     this.#stream?.close();
   }
 
   async #dial(): Promise<void> {
-    const { network, local, remoteId, picker, status, dialTimeoutMs } = this.#ports;
+    const { local, picker, status } = this.#ports;
     const url = picker.pick();
     let stream: PeerStream;
     try {
-      stream = await network.openStream({
-        url: `${url}${this.#path}${hexId(local.memberId)}`,
-        method: "GET",
-        headers: { ...requestHeaders(local), "x-raft-to": hexId(remoteId) },
-        timeoutMs: dialTimeoutMs,
-      });
+      stream = await this.#open(url);
     } catch (error) {
+      if (this.#stopped) return;
       picker.unreachable(url);
       status.deactivate(`dial remote peer`, String(error));
       return this.#retry();
@@ -103,6 +101,31 @@ export class StreamReader {
     picker.unreachable(url);
     status.deactivate("dial remote peer", `unexpected http status ${refusedWith}`);
     this.#retry();
+  }
+
+  get #stopped(): boolean {
+    return this.#stopping.signal.aborted;
+  }
+
+  /**
+   * A TLS handshake gets more time, because members that are short of CPU would otherwise begin it again and again. The
+   * peer counts as inactive after the dial timeout all the same.
+   */
+  #open(url: string): Promise<PeerStream> {
+    const { clock, network, local, remoteId, status, dialTimeoutMs } = this.#ports;
+    const request = {
+      url: `${url}${this.#path}${hexId(local.memberId)}`,
+      method: "GET",
+      headers: { ...requestHeaders(local), "x-raft-to": hexId(remoteId) },
+      timeoutMs: dialTimeoutMs,
+      signal: this.#stopping.signal,
+    } as const;
+    if (!/^(https|unixs):/.test(url)) return network.openStream(request);
+    const late = (): void => status.deactivate("dial remote peer", `no response in ${dialTimeoutMs} ms`);
+    const timer = clock.setTimer(dialTimeoutMs, late);
+    return network
+      .openStream({ ...request, connectTimeoutMs: dialTimeoutMs, timeoutMs: dialTimeoutMs + handshakeTimeoutMs })
+      .finally(() => timer.cancel());
   }
 
   #read(stream: PeerStream): void {

@@ -17,12 +17,12 @@ function message(index: number): Message {
   return createMessage({ type: MessageType.appResp, from: 2n, to: 1n, term: 3, index });
 }
 
-function readerSetup() {
+function readerSetup(urls = ["http://two-a", "http://two-b"]) {
   const clock = new FakeClock();
   const network = new FakeNetwork();
   const logger = new FakeLogger();
   const status = new PeerStatus(clock, logger, 2n, createPeerMetrics());
-  const picker = new UrlPicker(["http://two-a", "http://two-b"]);
+  const picker = new UrlPicker(urls);
   const received: number[] = [];
   const events: string[] = [];
   const reader = new StreamReader(
@@ -144,6 +144,30 @@ test("a refusal is logged once, tried again at the next URL ten times a second, 
   await clock.advance(1000);
   expect(events).toEqual(["removed"]);
   expect(network.streams.length).toBe(7);
+});
+
+test("a slow TLS handshake may finish, while the peer counts as inactive after the dial timeout", async () => {
+  const { clock, network, status } = readerSetup(["https://two"]);
+  const [stream] = network.streams;
+  expect(stream.request).toMatchObject({ connectTimeoutMs: 2000, timeoutMs: 12_000 });
+  status.activate();
+  await clock.advance(2000);
+  expect(status.activeSince).toBeUndefined();
+  await clock.advance(5000);
+  stream.accept();
+  await settle();
+  expect(status.activeSince).toBeDefined();
+});
+
+test("a handshake in time leaves the peer active, and a stop ends one that hangs", async () => {
+  const { clock, network, status, reader } = readerSetup(["https://two"]);
+  network.streams[0].accept();
+  await clock.advance(3000);
+  expect(status.activeSince).toBeDefined();
+  network.streams[0].end();
+  await clock.advance(100);
+  reader.stop();
+  expect(network.streams[1].request.signal.aborted).toBe(true);
 });
 
 test("a stopped reader closes its stream, one that is just being dialled too", async () => {

@@ -21,6 +21,7 @@ export interface AskedPost {
 
 /** The peer's end of a stream that was dialled. */
 export class AskedStream {
+  readonly request: StreamRequest;
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
   closed = false;
@@ -28,10 +29,8 @@ export class AskedStream {
   #onData: ((chunk: Uint8Array) => void) | undefined;
   #onEnd: ((error: Error | undefined) => void) | undefined;
 
-  constructor(
-    request: { readonly url: string; readonly headers: Readonly<Record<string, string>> },
-    settle: { resolve(stream: PeerStream): void; reject(error: Error): void },
-  ) {
+  constructor(request: StreamRequest, settle: { resolve(stream: PeerStream): void; reject(error: Error): void }) {
+    this.request = request;
     this.url = request.url;
     this.headers = request.headers;
     this.#settle = settle;

@@ -360,6 +360,24 @@ test("over TLS nothing is lost of what is decrypted together with the head of an
   }
 });
 
+test("the limit for connecting does not end a stream's TLS handshake", async () => {
+  const tls = selfSigned();
+  const secure = createTlsServer(tls.server(), (socket) => socket.once("data", () => socket.end(streamHead)));
+  const server = createServer({ pauseOnConnect: true }, (socket) => {
+    setTimeout(() => secure.emit("connection", socket), 600);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  try {
+    const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const request = { url, method: "GET", headers: {}, connectTimeoutMs: 300, timeoutMs: 60_000 } as const;
+    const stream = await createNetwork(tls).openStream(request);
+    stream.close();
+    expect(stream.status).toBe(200);
+  } finally {
+    server.close();
+  }
+});
+
 test("a peer's refusal of our certificate is reported in Go's words", async () => {
   const own = selfSigned();
   const network = createNetwork({ ...own, guard: { ...own.guard, refuses: () => "badCertificate" } });

@@ -147,9 +147,10 @@ function limited(
   };
 }
 
-function limitConnecting(outgoing: http.ClientRequest, timeoutMs: number): void {
+function limitConnecting(outgoing: http.ClientRequest | Socket, timeoutMs: number): void {
   const check = (): void => {
-    if (outgoing.socket?.connecting === true) outgoing.destroy(new Error(`no connection in ${timeoutMs} ms`));
+    const socket = outgoing instanceof http.ClientRequest ? outgoing.socket : outgoing;
+    if (socket?.connecting === true) outgoing.destroy(new Error(`no connection in ${timeoutMs} ms`));
   };
   // An event loop that was blocked first handles what has arrived meanwhile.
   const timer = setTimeout(() => setImmediate(check), timeoutMs);
@@ -268,6 +269,7 @@ export function createNetwork(
       const place = { url: new URL(url), tls: isSecure ? (tls?.client() ?? {}) : undefined, socketPath };
       const connection = connectTo(place);
       const letGo = limited(connection.socket, options);
+      if (options.connectTimeoutMs !== undefined) limitConnecting(connection.socket, options.connectTimeoutMs);
       return openStream(connection, place, options.headers).catch(throwInGoWords).finally(letGo);
     },
 
