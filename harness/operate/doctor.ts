@@ -145,20 +145,25 @@ async function deadAndUnstartedMembers(kind: DoctorKind): Promise<void> {
   const dead = subject.members[2] as Program;
   await dead.stop("SIGKILL");
   rmSync(dead.dataDirectory, { recursive: true });
-  const three = async (): Promise<readonly string[] | undefined> => {
+  const two = async (): Promise<readonly string[] | undefined> => {
     const { commands } = await subject.expect(["warning members"]);
-    return commands.length === 3 ? commands : undefined;
+    return commands.length === 2 ? commands : undefined;
   };
-  const [check = "", remove = "", add = ""] = await until("advice to replace it", patienceMs, three);
+  const [check = "", replace = ""] = await until("advice to replace it", patienceMs, two);
   assert.match((await subject.shell(check)).error, /Failed to get the status of endpoint/);
-  await subject.succeed(remove);
-  await subject.succeed(add);
-  const unstarted = await subject.expect(["warning members"]);
-  assert.match(messageOf(unstarted, "members"), /has never started/);
-  await subject.succeed(unstarted.commands[0] ?? "");
-  assert.equal((await subject.expect([])).members.length, 2);
-  await subject.succeed(add);
+  const replaced = subject.shell(replace);
+  const unstarted = async (): Promise<Report | undefined> => {
+    const { out } = await subject.shell(`etcdctl doctor --endpoints=${subject.first.clientUrl}`);
+    return out.includes("has never started") ? subject.expect(["warning members"]) : undefined;
+  };
+  await until("the new member", patienceMs, unstarted);
   assert(await subject.boot(dead, { "initial-cluster-state": "existing" }).ready());
+  assert.match((await replaced).out, /has caught up: promoted/);
+  assert.equal((await subject.expect([])).members.length, 3);
+  await subject.succeed(
+    `etcdctl --endpoints=${subject.first.clientUrl} member add m4 --peer-urls=${(await Program.place(kind, "m4")).peerUrl}`,
+  );
+  await subject.succeed((await until("the added member", patienceMs, unstarted)).commands[0] ?? "");
   assert.equal((await subject.expect([])).members.length, 3);
 }
 

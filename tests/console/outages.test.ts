@@ -103,7 +103,7 @@ describe.each(["ours", "Go"])("%s", (kind) => {
     await role(page, third, "Unreachable");
     await heading(page, "The cluster is degraded");
     expect(await row(page, leader).locator(".links .down").allTextContents()).toEqual([`${third.name} disconnected`]);
-    await page.getByText(new RegExp(`member add --peer-urls=\\S+ ${third.name}$`)).waitFor();
+    await page.getByText(/member replace [0-9a-f]+$/).waitFor();
     await screenshot(page, `${kind}-follower`);
 
     await leader.stop({ force: true });

@@ -169,8 +169,32 @@ test("the commit index of a running voter without a view is compared before a ne
   expect(comparisons(up("2", "", leaderless))).toEqual([]);
 });
 
+test("a dead member is replaced with the command that the manual gives", () => {
+  expect(commands([up("1", "2"), up("2", "1"), down("255")]).slice(1)).toEqual([
+    "etcdctl --endpoints=http://c1,http://c2 member replace ff",
+  ]);
+});
+
+test.each([
+  [false, "etcdctl --endpoints=http://c2 snapshot save replica.db"],
+  [true, `etcdutl salvage replica.db --data-dir="\${DATA_DIR:?}"`],
+])(
+  "without voters, the command for a replica's data needs no sign-in (authentication: %s)",
+  (isAuthEnabled, command) => {
+    const state = stateOf([
+      down("1"),
+      { ...up("2", "", { ...leaderless, replica: { lagSeconds: 9 } }), isLearner: true },
+    ]);
+    const context = { state, words: diagnosisWords, revision: 1, isAuthEnabled };
+    expect(remedyFor(findingsIn(state, undefined)[0], context).at(-1).commands).toEqual([command]);
+  },
+);
+
 test("a member's name stays one word in a command", () => {
-  expect(commands([up("1", "2"), up("2", "1"), { ...down("255"), name: "it's $(x)" }]).slice(1)).toEqual([
+  const quarantined = { ...up("255", "", { isQuarantined: true }), name: "it's $(x)" };
+  const state = stateOf([up("1", "2"), up("2", "1"), quarantined]);
+  const context = { state, words: diagnosisWords, revision: 1, isAuthEnabled: false };
+  expect(remedyFor({ kind: "quarantined", member: quarantined }, context).at(-1).commands).toEqual([
     "etcdctl --endpoints=http://c1,http://c2 member remove ff",
     "etcdctl --endpoints=http://c1,http://c2 member add --peer-urls=http://p255 'it'\\''s $(x)'",
   ]);
@@ -226,11 +250,6 @@ test("a learner that does not respond is not told to start with --join, because 
   const voters = [up("1", "2", joined), up("2", "1", joined)];
   expect(adviceFor(...voters, down("3")).at(-1)).toBe(diagnosisWords.steps.replaceAutomatically);
   expect(adviceFor(...voters, { ...down("3"), isLearner: true }).at(-1)).toBe(diagnosisWords.steps.replace);
-});
-
-test("the recovery from a replica names a way that needs no sign-in", () => {
-  const replica = { ...up("2", "", { ...leaderless, replica: { lagSeconds: 9 } }), isLearner: true };
-  expect(adviceFor(down("1"), replica).at(-1)).toMatch(/keep the replica m2 running.*etcdutl salvage/);
 });
 
 test("without a quorum, only members that may still have their data are to be restarted", () => {

@@ -101,7 +101,7 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
     case "unreachable":
       return [
         { text: steps.restart, commands: checks(context, [finding.member]) },
-        ...replacementSteps(context, steps.replace, finding.member),
+        ...replacementSteps(context, steps.replace, finding.member, replaceCommand),
       ];
     case "waiting":
       return waitingSteps(context, finding.member);
@@ -171,6 +171,11 @@ function replicaSteps(context: RemedyContext): readonly Step[] {
     .filter(({ probe: { view } }) => view?.replica !== undefined && !view.isQuarantined)
     .sort((a, b) => applied(b) - applied(a));
   if (replica === undefined) return [];
+  if (context.isAuthEnabled) {
+    const known = context.commandLineOf?.(replica);
+    const salvage = `etcdutl salvage replica.db --data-dir=${known ? shellWord(known.dataDir) : variable("DATA_DIR")}`;
+    return [{ text: context.words.salvageReplica(nameOf(replica)), commands: [salvage] }];
+  }
   const [url] = replica.clientUrls;
   const save = `${etcdctlAt(context, url === undefined ? variable("ENDPOINTS") : shellWord(url))} snapshot save replica.db`;
   return [{ text: context.words.recoverFromReplica(nameOf(replica)), commands: [save] }];
@@ -225,7 +230,7 @@ function waitingSteps(context: RemedyContext, member: ReportedMember): readonly 
   const { state, words } = context;
   const isStuck = leaderWithoutJoin(state) !== undefined && leaderCandidate(state) === undefined;
   const last = isStuck
-    ? { text: words.steps.replaceByHand, commands: replacement(context, member) }
+    ? { text: words.steps.replaceByHand, commands: replaceCommand(context, member) }
     : { text: words.steps.rejoins, commands: [] };
   return [...admissionSteps(context), last];
 }
@@ -240,12 +245,17 @@ export function admissionSteps(context: RemedyContext): readonly Step[] {
   return [{ text, commands: [etcdctl(context, `move-leader ${formatId(next.id)}`)] }];
 }
 
-function replacementSteps(context: RemedyContext, text: string, member: ReportedMember | undefined): readonly Step[] {
+function replacementSteps(
+  context: RemedyContext,
+  text: string,
+  member: ReportedMember | undefined,
+  commandsFor: typeof removeAndAdd = removeAndAdd,
+): readonly Step[] {
   const { state, words } = context;
   // A learner that does not respond may be a replica, which does not take --join.
   const mayBeReplica = member?.isLearner === true && member.probe.view === undefined;
   const isAutomatic = hasAutoMembership(state) && !mayBeReplica && (member === undefined || !lacksJoin(member));
-  const commands = member === undefined ? [] : replacement(context, member);
+  const commands = member === undefined ? [] : commandsFor(context, member);
   const usual = isAutomatic
     ? [{ text: words.steps.replaceAutomatically, commands: [] }, ...admissionSteps(context)]
     : [{ text, commands }];
@@ -268,7 +278,13 @@ function isVoteNeeded(state: ClusterState, member: ReportedMember): boolean {
   return voters.length > 1 && up.includes(member) && up.length === quorumOf(voters.length);
 }
 
-function replacement(context: RemedyContext, member: ReportedMember): readonly string[] {
+/** For a member that is down. The command itself checks that, and adds the new member as a learner first. */
+function replaceCommand(context: RemedyContext, member: ReportedMember): readonly string[] {
+  return [etcdctl(context, `member replace ${formatId(member.id)}`, member)];
+}
+
+/** For a damaged member, which may have to be removed while it still runs. */
+function removeAndAdd(context: RemedyContext, member: ReportedMember): readonly string[] {
   const name = member.name === "" ? variable("NAME") : shellWord(member.name);
   const urls = member.peerUrls.length === 0 ? variable("PEER_URLS") : shellWord(member.peerUrls.join(","));
   const commands = [

@@ -53,7 +53,9 @@ export const diagnosisWords = {
   foundReplicaMemory: (member: string): string =>
     `The replica ${member} is short of memory, so it serves no clients. Give it more (the container's limit, or --memory-limit-bytes), or delete keys and compact.`,
   recoverFromReplica: (member: string): string =>
-    `Only if all voters are lost for good: keep the replica ${member} running, save its snapshot, and restore a new cluster from that (docs/operations/zones.md). Writes that had not reached it are lost. Nobody can sign in without a quorum, so if you need a password, stop the replica and use "etcdutl salvage" on its data directory instead.`,
+    `Only if all voters are lost for good: keep the replica ${member} running, save its snapshot, and restore a new cluster from that (docs/operations/zones.md). Writes that had not reached it are lost.`,
+  salvageReplica: (member: string): string =>
+    `Only if all voters are lost for good: stop the replica ${member}, make a snapshot from its data directory, and restore a new cluster from that (docs/operations/zones.md). Writes that had not reached it are lost. "snapshot save" does not work, because nobody can sign in without a quorum. On its host, with DATA_DIR set if the command has it:`,
   foundBackupLagging: (member: string, seconds: number): string =>
     `The continuous backup of ${member} is ${seconds} s behind, and may not be restorable. Check its log and the backup store.`,
   foundBackupNotCurrent: (member: string, history: string): string =>
@@ -102,7 +104,7 @@ export const diagnosisWords = {
       "Give all members the same --initial-cluster-token or, if none has that flag, the same --join. Restart those that you have changed, one at a time. If you are changing one of these flags, finish those restarts.",
     updateUrls: "Only if the member has moved and no longer runs at its old URL, set PEER_URLS to its new ones:",
     replaceByHand:
-      "Or replace it by hand: stop it, run these commands, and start it with an empty data directory and the settings that the second one prints, in place of the --join flags.",
+      "Or replace it by hand: stop it and run this command. While that waits, start the member with an empty data directory and the settings that it prints, in place of the --join flags.",
     checkPeers:
       "If it lasts, check the connections in the table below, and each member's log for slow disks. To see every member's state:",
     reclaim:
@@ -139,7 +141,7 @@ export const diagnosisWords = {
     restart:
       "Check its process and network. If it is restarted with its data directory, it catches up by itself. To check it:",
     replace:
-      "Only if its data is lost: replace it, then start it with an empty data directory and the settings that the second command prints.",
+      "Only if its data is lost: run this command. While it waits, start the member with an empty data directory and the settings that it prints.",
     replaceAutomatically:
       "Only if its data is lost or stays damaged: stop it, move its data directory aside and start it again with --join. It rejoins by itself under a new ID.",
     rejoins:

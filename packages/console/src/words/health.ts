@@ -192,7 +192,12 @@ export const healthWords = {
   recoverFromReplica: both(
     english.recoverFromReplica,
     (member) =>
-      `仅当所有投票成员都已永久丢失：保持副本 ${member} 运行，保存它的快照，并用该快照恢复出新的集群（docs/operations/zones.md）。尚未到达该副本的写入会丢失。没有多数派时无法登录；如果需要密码，请改为停止该副本，并对其数据目录使用 "etcdutl salvage"。`,
+      `仅当所有投票成员都已永久丢失：保持副本 ${member} 运行，保存它的快照，并用该快照恢复出新的集群（docs/operations/zones.md）。尚未到达该副本的写入会丢失。`,
+  ),
+  salvageReplica: both(
+    english.salvageReplica,
+    (member) =>
+      `仅当所有投票成员都已永久丢失：停止副本 ${member}，从其数据目录生成快照，并用该快照恢复出新的集群（docs/operations/zones.md）。尚未到达该副本的写入会丢失。没有多数派时无法登录，因此 "snapshot save" 不可用。请在其主机上执行；如果命令中有 DATA_DIR，请先设置它：`,
   ),
   replicaLag: both(
     (time: string) => `lag ${time}`,
@@ -285,7 +290,7 @@ export const healthWords = {
       "为所有成员设置相同的 --initial-cluster-token；如果都没有该参数，则设置相同的 --join。然后逐个重启改动过的成员。如果正在更改这些参数，请完成其余成员的重启。",
     updateUrls: "仅当该成员已迁移且不再在旧 URL 上运行时：将 PEER_URLS 设为其新的 URL，然后执行：",
     replaceByHand:
-      "或者手动替换：停止该成员，执行以下命令，再以空数据目录启动它，并用第二条命令输出的设置代替 --join 相关参数。",
+      "或者手动替换：停止该成员并执行以下命令，在命令等待期间以空数据目录启动该成员，并用命令输出的设置代替 --join 相关参数。",
     checkPeers: "如果持续如此，请检查下表中的连接情况，并查看各成员日志中是否有磁盘过慢的记录。查看各成员状态：",
     reclaim:
       "删除不需要的键，或调大 --quota-backend-bytes（若成员日志中有 “memory quota exceeded”，则调大内存上限）。然后清除全部历史并回收空间：",
@@ -313,7 +318,7 @@ export const healthWords = {
       "如果哈希不同，请停止所有持有错误版本的成员。在每个成员上设置 DATA_DIR，移走数据库，但保留日志。全部完成后再启动它们：它们会复制正确的版本。Go etcd 或早期版本的成员则必须替换。",
     replaceCorrupt: "如果警报持续，请替换哈希不同的成员，并以空数据目录启动它：",
     restart: "请检查它的进程和网络。保留数据目录重启后，它会自行追上。检查命令：",
-    replace: "仅当其数据已丢失时：替换该成员，再以空数据目录和第二条命令输出的设置启动它。",
+    replace: "仅当其数据已丢失时：执行以下命令，并在它等待期间以空数据目录和它输出的设置启动该成员。",
     replaceAutomatically:
       "仅当其数据已丢失或持续损坏时：停止该成员，移走其数据目录后带 --join 重新启动。它会以新的 ID 自动重新加入。",
     rejoins:

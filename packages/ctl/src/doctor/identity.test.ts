@@ -45,7 +45,7 @@ test.each([
 
 test("without a voter that has --join, the member is replaced by hand", () => {
   const [line] = problems([up("1", {}), up("2", {}), wiped]);
-  expect(line).toMatch(/no other voter with it can take over.*member remove 3.*member add/);
+  expect(line).toMatch(/no other voter with it can take over.*member replace 3/);
   expect(line).not.toContain("rejoins by itself");
 });
 
