@@ -1,4 +1,4 @@
-/** A member with `--join` and an unusable `--wal-dir` exits before the cluster is changed. */
+/** A member with `--join` keeps its id while the link to its log leads nowhere. */
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -8,22 +8,17 @@ import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
 import { freePort } from "../../harness/ports.js";
 
-test.each([
-  ["with data", "a dangling link", "mount its device"],
-  ["with data", "other files", "a directory without other files"],
-  ["without data", "other files", "a directory without other files"],
-])("a member %s whose --wal-dir has %s exits before it asks for an id", async (data, fault, error) => {
+test("a member with data and a dangling --wal-dir exits before it asks for a new id", async () => {
   const root = mkdtempSync(`${tmpdir()}/etcd-wal-link-`);
   onTestFinished(() => rmSync(root, { recursive: true }));
-  if (data === "with data") mkdirSync(`${root}/data/member/snap`, { recursive: true });
-  if (fault === "other files") mkdirSync(`${root}/wal/photos`, { recursive: true });
-  else symlinkSync(`${root}/unmounted`, `${root}/wal`);
+  mkdirSync(`${root}/data/member/snap`, { recursive: true });
+  symlinkSync(`${root}/unmounted`, `${root}/wal`);
   writeFileSync(`${root}/token`, "a token that is long enough");
   const [peer, client] = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
   const member = spawn(process.execPath, [
     fileURLToPath(new URL("../../bin/etcd", import.meta.url)),
     ...[`--data-dir=${root}/data`, `--wal-dir=${root}/wal`],
-    ...[`--join=http://127.0.0.1:${await freePort()}`, "--cluster-size=1", `--join-token-file=${root}/token`],
+    ...[`--join=${peer}`, "--cluster-size=1", `--join-token-file=${root}/token`],
     ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
     ...[`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`],
   ]);
@@ -31,10 +26,10 @@ test.each([
   let log = "";
   member.stderr.on("data", (chunk) => {
     log += chunk;
-    if (log.includes("automatic membership:")) member.kill("SIGKILL");
+    if (log.includes("needs a new id")) member.kill("SIGKILL");
   });
   const [code] = await once(member, "close");
-  expect(log).not.toContain("automatic membership:");
-  expect(log).toContain(error);
+  expect(log).not.toContain("needs a new id");
+  expect(log).toContain("mount its device");
   expect(code).toBe(1);
 });

@@ -25,7 +25,7 @@ import { judgeIdentity } from "./identity.js";
 import { gatherFacts } from "./identity-facts.js";
 import { type Decision, type JoinRecord, readRecord, removeRecord, writeRecord } from "./join-record.js";
 import { type Checked, MemberDuties } from "./member-duties.js";
-import { loggedClusterId, memberFiles, refuseOtherFiles, setAside } from "./member-files.js";
+import { loggedClusterId, memberFiles, setAside } from "./member-files.js";
 import { hasMoved } from "./member-move.js";
 import { type Founding, idOf, type Status, type StatusRequest, tableOf } from "./messages.js";
 import { Newcomer, type NewcomerOptions } from "./newcomer.js";
@@ -157,8 +157,6 @@ export class AutoMembership {
     // With either flag the operator has chosen these files, which overrides whatever was recorded.
     const keepsFiles = this.#isForcing || (files === "log" && config.unsafeRejoin);
     if (decision?.hasStarted === false && !keepsFiles) return this.#openFirstTime(ports, decision, { isResumed: true });
-    // The cluster must not be changed for a member that cannot start.
-    if (files !== "log" && config.walDir !== undefined) await refuseOtherFiles(env.disk, config.walDir);
     if (files === "none")
       return this.#enter(ports, { isEmpty: true, agreed: record?.kind === "agreed" ? record : undefined });
     if (files === "leftovers") {

@@ -28,11 +28,11 @@ const segments = [segmentName(0, 0), segmentName(1, 5)];
 test.each(["device", "link", "link/"])("the log in %s replaces the one set aside before, on its own device", (name) =>
   withDirectory(async (root) => {
     create(`${root}/data/member/CURRENT`);
-    for (const path of [...segments, "lost+found/x", "set-aside/old"]) create(`${root}/device/${path}`);
+    for (const path of [...segments, "lost+found/x", "notes.txt", "set-aside/old"]) create(`${root}/device/${path}`);
     symlinkSync(`${root}/device`, `${root}/link`);
     for (let i = 0; i < 2; i++) await setAside(env.disk, { dataDir: `${root}/data`, walDir: `${root}/${name}` });
     expect(readdirSync(root)).toEqual(["data", "device", "link"]);
-    expect(readdirSync(`${root}/link`)).toEqual(["lost+found", "set-aside"]);
+    expect(readdirSync(`${root}/link`)).toEqual(["lost+found", "notes.txt", "set-aside"]);
     expect(readdirSync(`${root}/device/set-aside`)).toEqual(segments);
     expect(readdirSync(`${root}/data/set-aside/member`)).toContain("CURRENT");
   }),

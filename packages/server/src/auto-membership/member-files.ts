@@ -5,27 +5,19 @@ import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import { type Disk, DiskError, type Env } from "../env.js";
 import { WalError } from "../storage/wal/errors.js";
-import { isFreeForLog } from "../storage/wal/first-segment.js";
 import { listSegments, readSegment } from "../storage/wal/log-reader.js";
 import { RecordType } from "../storage/wal/record.js";
 import { Wal } from "../storage/wal/wal.js";
 
 type Directories = Pick<MemberConfig, "dataDir" | "walDir">;
 
-/** These names in a log's directory belong to the file system, or to a log that was set aside. */
-const keptNames = /^(\.|lost\+found$|set-aside(\.tmp)?$)/;
+/** Segments, the copies of torn ones, and preallocated ones. All other files in a log's directory are somebody else's. */
+const logNames = /^([\da-f]{16}-[\da-f]{16}\.wal(\.broken)?|\d+\.tmp)$/;
 
 /** `leftovers` means that there are files of a member, but no write-ahead log. */
 export async function memberFiles(disk: Disk, { dataDir, walDir }: Directories): Promise<"log" | "leftovers" | "none"> {
   if (await Wal.exists(disk, walDir ?? `${dataDir}/member/wal`)) return "log";
   return (await disk.list(`${dataDir}/member`)).every((name) => name === "LOCK") ? "none" : "leftovers";
-}
-
-/** Rejects if a `--wal-dir` without a log has files beside which none would be made. */
-export async function refuseOtherFiles(disk: Disk, walDir: string): Promise<void> {
-  if (await isFreeForLog(disk, walDir)) return;
-  const advice = `use a new one, such as --wal-dir=${walDir.replace(/\/+$/, "")}/wal`;
-  throw new WalError("exists", `the log needs a directory without other files; ${advice}`, walDir);
 }
 
 /** The cluster id in the header of the log, for a member that is not open. It is undefined if that cannot be read. */
@@ -73,7 +65,7 @@ async function setLogAside(disk: Disk, directory: string): Promise<void> {
   if (!(await Wal.exists(disk, directory)) && !(await disk.exists(collecting))) return;
   await disk.makeDirectory(collecting);
   for (const name of await disk.list(directory)) {
-    if (!keptNames.test(name)) await disk.rename(`${directory}/${name}`, `${collecting}/${name}`);
+    if (logNames.test(name)) await disk.rename(`${directory}/${name}`, `${collecting}/${name}`);
   }
   await disk.syncDirectory(collecting);
   await disk.syncDirectory(directory);

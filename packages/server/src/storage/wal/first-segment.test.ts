@@ -40,21 +40,14 @@ test("of two members with one directory, only one gets a log", () =>
     expect(created.map((wal) => wal.metadata)).toEqual([await reopened(root)]);
   }));
 
-test("a directory with other files is left alone, and the error names one to use", () =>
+test.each(["notes.txt", "0000000000000000-0000000000000000.wal.bak"])("%s is left alone beside a new log", (name) =>
   withDirectory(async (root) => {
-    writeFileSync(`${root}/notes.txt`, "");
-    await expect(Wal.create(testEnv(), root, metadata)).rejects.toThrow(`--wal-dir=${root}/wal`);
-    expect(readdirSync(root)).toEqual(["notes.txt"]);
-  }));
-
-test("a segment that was renamed to keep a copy is left alone, and does not prevent a new log", () =>
-  withDirectory(async (root) => {
-    const copy = "0000000000000000-0000000000000000.wal.bak";
-    writeFileSync(`${root}/${copy}`, "old");
+    writeFileSync(`${root}/${name}`, "old");
     await (await Wal.create(testEnv(), root, metadata)).close();
     expect(await reopened(root)).toEqual(metadata);
-    expect(readdirSync(root)).toContain(copy);
-  }));
+    expect(readdirSync(root)).toContain(name);
+  }),
+);
 
 test("a symbolic link to a missing directory is named as such, and its target is not made", () =>
   withDirectory(async (root) => {

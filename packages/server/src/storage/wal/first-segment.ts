@@ -56,10 +56,6 @@ export async function writeFirstSegment(
 }
 
 async function refuseUsed(disk: Disk, directory: string): Promise<void> {
-  if (await isFreeForLog(disk, directory)) return;
   if ((await listSegments(disk, directory)).length > 0)
     throw new WalError("exists", "there is a log already", directory);
-  const subdirectory = joinPath(directory.replace(/\/+$/, ""), "wal");
-  const reason = `the log needs a directory without other files; use a new one, such as --wal-dir=${subdirectory}`;
-  throw new WalError("exists", reason, directory);
 }
