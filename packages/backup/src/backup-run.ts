@@ -27,7 +27,7 @@ import { extendedState, ProofBuilder } from "./proof.js";
 import { openLastReadable, type ReadableChain, type ReadableEnd } from "./readable-chain.js";
 import type { Repository } from "./repository.js";
 import type { MemberJournal } from "./source-member.js";
-import { type Beginning, judgeBeginning, type NewHistoryPolicy } from "./succession.js";
+import { type Beginning, judgeBeginning } from "./succession.js";
 import { type Journal, timelineBefore, timelineSince } from "./timeline.js";
 import { verdict } from "./verdict.js";
 import { type BackupContent, writeChanges, writeFull } from "./write-backup.js";
@@ -38,14 +38,13 @@ export interface SavedSnapshot {
   readonly takenAt: Date;
 }
 
-export interface RunOptions extends Omit<Survey, "standing"> {
+export interface RunOptions extends Omit<Survey, "standing" | "writer"> {
   /** New files are written to this directory. */
   readonly directory: string;
   readonly repository: Pick<Repository, "store" | "proofKeys" | "hasRecipientsOf">;
   readonly pacer: Pacer;
   readonly isFull: boolean;
   readonly fullIntervalMs: number;
-  readonly newHistory: NewHistoryPolicy;
   /** Whether the caller can go on from the end of a history that the member continues. Nothing is written then. */
   canResume?(candidate: Candidate): boolean;
   /** Whether a file is written although only the Raft index has advanced, so that the member's journal continues it. */
@@ -237,12 +236,12 @@ export class BackupRun {
   /** Adds a snapshot to the history that it continues, or to a new one. The earlier one is used wherever it is late enough. */
   async #place(taken: Taken, earlier: Taken = taken): Promise<ProvenResult> {
     const takenFor = (candidate: Candidate): Taken => (hasReached(earlier, candidate) ? earlier : taken);
-    const { histories, candidates, newHistory, isFull } = this.#options;
+    const { histories, candidates, policy, isFull } = this.#options;
     const { first, best } = await tryInOrder(candidates, async (candidate) => {
       const { known, history } = candidate;
       if (known.kind === "contradicts") return verdict("differs", known.reason);
       const facts = await compareWith(takenFor(candidate), candidate, (await this.#targetOf(history)).readable);
-      return judgeLineage(newHistory === "unless-proven" ? { ...facts, mayBeRestored: true } : facts);
+      return judgeLineage(policy === "unless-proven" ? { ...facts, mayBeRestored: true } : facts);
     });
     if (best?.kind === "behind") return unchanged(best.candidate.history, undefined);
     if (best?.kind === "continues") {
@@ -333,10 +332,8 @@ export class BackupRun {
   }
 
   #refuseUnlessMayBegin(first: Lineage | undefined): void {
-    const { repository, histories, member, newHistory: policy } = this.#options;
-    const { location } = repository.store;
-    const clusterIds = histories.map(({ clusterId }) => clusterId);
-    const { kind, reason } = judgeBeginning({ policy, clusterId: member.source.clusterId, clusterIds, first });
+    const { location } = this.#options.repository.store;
+    const { kind, reason } = judgeBeginning(this.#options, first);
     if (kind === "refuse") throw new OtherHistoryError(`${location} has backups of ${reason}; ${newHistoryAdvice}`);
   }
 }

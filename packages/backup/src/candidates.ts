@@ -1,17 +1,17 @@
 /** Decides which histories a writer compares its member with, and in what order. */
 
 import type { FileHeader, Position } from "@etcd-ts/api/backuppb";
-import type { CancelSignal } from "@etcd-ts/client";
 import { isLater, type NamedFile } from "./backup-file.js";
 import { type History, mayBeOfCluster } from "./catalogue.js";
 import { ancestryOf } from "./current/inferred.js";
 import { causeOf, isInLine, readStanding, type Standing } from "./current/standing.js";
 import { type EndFacts, isEmpty, type Lineage } from "./lineage.js";
+import type { Signal } from "./object-store.js";
 import { contradicts, type Finding, silent } from "./proof-check.js";
 import { type Repository, withStableListing } from "./repository.js";
 import type { SourceMember } from "./source-member.js";
 import { type Verdict, verdict } from "./verdict.js";
-import type { Writer } from "./writer.js";
+import type { NewHistoryPolicy, Writer } from "./writer.js";
 
 export interface Candidate extends EndFacts {
   readonly history: History;
@@ -24,57 +24,46 @@ export interface Candidate extends EndFacts {
   readonly supersedes: readonly string[];
 }
 
+/** What a writer knows before it takes a snapshot. */
 export interface Survey {
   readonly histories: readonly History[];
   readonly standing: Standing;
   readonly member: SourceMember;
+  readonly writer: Writer;
+  readonly policy: NewHistoryPolicy;
   /** They are in the order in which the writer tries them. */
   readonly candidates: readonly Candidate[];
-}
-
-/** What a writer knows of a history that has its cluster's id. `isForced` and `isRepeated` describe the `Writer`. */
-export interface CandidateFacts {
-  readonly id: string;
-  readonly isForced: boolean;
-  readonly isRepeated: boolean;
-  /** The member's last history descends from this one through a restore or a forced start. */
-  readonly isOriginalOfLast: boolean;
-  /** This one descends from the member's last history in that way. */
-  readonly isBranchOfLast: boolean;
-  readonly isInLine: boolean;
-  /** A writer that could not prove the current history began this one, but the current history has gone on since. */
-  readonly isDiscarded: boolean;
 }
 
 /**
  * The writer continues only an `open` history. A `closed` one stays a candidate, so that a forced cluster can name it as its
  * predecessor. These rules come before any comparison, because a restored or forced cluster can have its original's data.
  */
-export function judgeCandidate(facts: CandidateFacts): Verdict<"closed" | "ignored" | "open"> {
-  if (facts.isForced) return verdict("closed", "the cluster was started with --force-new-cluster");
-  if (facts.isOriginalOfLast) return verdict("ignored", "it belongs to the original of the member's cluster");
+export function judgeCandidate(found: Survey, history: History): Verdict<"closed" | "ignored" | "open"> {
+  const { standing, writer } = found;
+  const { id } = history;
+  const last = historiesOfCluster(found).find((each) => each.id === writer.lastHistory);
+  const foreignFile = writer.abandoned?.get(id);
+  if (writer.isForced === true) return verdict("closed", "the cluster was started with --force-new-cluster");
+  if (last && isBranchOf(standing, last, history)) return verdict("ignored", "it belongs to the member's original");
   // A branch that is in line may be the member's own: it may have joined the forced cluster before that had a history.
-  if (facts.isBranchOfLast && !facts.isInLine) return verdict("ignored", "it belongs to a drill");
-  if (facts.isDiscarded && facts.isRepeated) return verdict("closed", `history ${facts.id} was set aside`);
+  if (last && isBranchOf(standing, history, last) && !isInLine(standing, id))
+    return verdict("ignored", "it belongs to a drill");
+  if (foreignFile !== undefined) return verdict("closed", foreignFile);
+  if (isDiscarded(standing, id) && writer.isRepeated) return verdict("closed", `history ${id} was set aside`);
   return verdict("open", "nothing rules it out");
 }
 
-export interface OrderFacts {
-  /** Another candidate descends from it, and is in the line of succession. */
-  readonly isSuperseded: boolean;
-  readonly isDiscarded: boolean;
-  /** It is not in line, and its cause is neither `proof` nor `fork`. */
-  readonly mayBeDrill: boolean;
-  /** It has revisions beyond both its own first backup and the current history. */
-  readonly hasOwnRevisions: boolean;
-  /** The member has written it last. A client, which remembers nothing, goes by the member id in the last file. */
-  readonly isOwn: boolean;
-}
-
-export function judgeOrder(facts: OrderFacts): Verdict<"early" | "late"> {
-  if (facts.isSuperseded) return verdict("late", "its successor comes first");
-  if (facts.isDiscarded) return verdict("late", "the cluster has gone on in another history");
-  if (facts.mayBeDrill && !facts.hasOwnRevisions && !facts.isOwn) return verdict("late", "it may fit the original too");
+export function judgeOrder(found: Survey, { history, header }: Candidate): Verdict<"early" | "late"> {
+  const { standing, member, writer, candidates } = found;
+  const { id, files, newest } = history;
+  const mayBeDrill = !["proof", "fork"].includes(causeOf(standing, id)) && !isInLine(standing, id);
+  const hasOwnRevisions = newest.last > Math.max(files[0]?.last ?? 0, standing.current?.newest.last ?? 0);
+  // A client does not remember the history that it wrote last, so it goes by the member id in the last file.
+  const isOwn = writer.member === undefined ? header?.memberId === member.source.memberId : id === writer.lastHistory;
+  if (candidates.some(({ supersedes }) => supersedes.includes(id))) return verdict("late", "its successor comes first");
+  if (isDiscarded(standing, id)) return verdict("late", "the cluster has gone on in another history");
+  if (mayBeDrill && !hasOwnRevisions && !isOwn) return verdict("late", "it may fit the original too");
   return verdict("early", "the history that was backed up last is the most likely one");
 }
 
@@ -88,19 +77,21 @@ export function survey(
   repository: Repository,
   openMember: () => Promise<SourceMember>,
   writer: Writer,
-  signal: CancelSignal | undefined,
+  signal: Signal,
 ): Promise<Survey> {
   return withStableListing(repository, async () => {
     // The store is listed before the member is asked, so that a member that is up to date has all that the listing shows.
     const standing = await readStanding(repository, signal);
     const { histories, current } = standing;
     const member = await openMember();
-    const related = histories.filter((history) => mayBeOfCluster(history, member.source.clusterId)).reverse();
-    const last = related.find(({ id }) => id === writer.lastHistory);
-    const found: Candidate[] = [];
-    for (const history of related) {
-      if (found.length >= candidateCountMax && history !== current) continue;
-      const { kind, reason } = judgeCandidate(candidateFacts(standing, history, last, writer));
+    // A restored cluster may begin a history in the store that it was restored from, although it has a new id.
+    const isRestored = histories.some(({ id }) => id === writer.predecessor);
+    const policy = isRestored ? "allow" : (writer.newHistory ?? "same-cluster");
+    const candidates: Candidate[] = [];
+    const found: Survey = { histories, standing, member, writer, policy, candidates };
+    for (const history of historiesOfCluster(found).reverse()) {
+      if (candidates.length >= candidateCountMax && history !== current) continue;
+      const { kind, reason } = judgeCandidate(found, history);
       if (kind === "ignored") continue;
       const { id, files, newest } = history;
       const header = await firstHeader(repository, files.filter((file) => !isLater(newest, file)).reverse(), signal);
@@ -108,45 +99,18 @@ export function survey(
       const fullHeader = await firstHeader(repository, lastFull.reverse(), signal);
       const known = kind === "closed" ? contradicts(reason) : silent;
       const supersedes = isInLine(standing, id) ? [...ancestryOf(history, histories)].slice(1) : [];
-      found.push({ history, header, fullHeader, known, supersedes, position: header?.end ?? positionOf(newest) });
+      candidates.push({ history, header, fullHeader, known, supersedes, position: header?.end ?? positionOf(newest) });
     }
-    const late = found.filter((each) => judgeOrder(orderFacts(standing, each, found, writer, member)).kind === "late");
-    const candidates = inOrderOfTrial([...found.filter((each) => !late.includes(each)), ...late]);
-    return { histories, standing, member, candidates };
+    const late = candidates.filter((each) => judgeOrder(found, each).kind === "late");
+    return { ...found, candidates: inOrderOfTrial([...candidates.filter((each) => !late.includes(each)), ...late]) };
   });
 }
 
-function candidateFacts(
-  standing: Standing,
-  history: History,
-  last: History | undefined,
-  writer: Writer,
-): CandidateFacts {
-  const { id } = history;
-  return {
-    ...{ id, isForced: writer.isForced === true, isRepeated: writer.isRepeated },
-    ...{ isInLine: isInLine(standing, id), isDiscarded: isDiscarded(standing, id) },
-    isOriginalOfLast: last !== undefined && isBranchOf(standing, last, history),
-    isBranchOfLast: last !== undefined && isBranchOf(standing, history, last),
-  };
+function historiesOfCluster({ histories, member }: Survey): History[] {
+  return histories.filter((history) => mayBeOfCluster(history, member.source.clusterId));
 }
 
-function orderFacts(
-  standing: Standing,
-  { history: { id, files, newest }, header }: Candidate,
-  all: readonly Candidate[],
-  writer: Writer,
-  { source }: SourceMember,
-): OrderFacts {
-  return {
-    isSuperseded: all.some(({ supersedes }) => supersedes.includes(id)),
-    isDiscarded: isDiscarded(standing, id),
-    mayBeDrill: !["proof", "fork"].includes(causeOf(standing, id)) && !isInLine(standing, id),
-    hasOwnRevisions: newest.last > Math.max(files[0]?.last ?? 0, standing.current?.newest.last ?? 0),
-    isOwn: writer.member === undefined ? header?.memberId === source.memberId : id === writer.lastHistory,
-  };
-}
-
+/** A writer that could not prove the current history began this one, but the current history has gone on since. */
 function isDiscarded(standing: Standing, id: string): boolean {
   return id !== standing.current?.id && standing.aside.has(id) && causeOf(standing, id) === "proof";
 }
@@ -201,7 +165,7 @@ export function positionOf(file: Pick<NamedFile, "origin" | "last"> | undefined)
 async function firstHeader(
   repository: Repository,
   files: readonly NamedFile[],
-  signal: CancelSignal | undefined,
+  signal: Signal,
 ): Promise<FileHeader | undefined> {
   let first: FileHeader | undefined;
   for (const file of files.slice(0, headerCountMax)) {

@@ -76,32 +76,34 @@ function lastIndexOf({ history: { newest }, revision }: FoundRestorePoint): numb
   return newest.last === revision ? newest.origin?.index : undefined;
 }
 
-/** What a founder knows of one successor of the history that its `--restore-*` flags choose. */
-export interface ChoiceFacts {
-  /** The history that a restore without these flags takes. */
-  readonly byDefault: "chosen" | "another" | "none";
-  /** The flags give a revision or a time. */
-  readonly isEarlierState: boolean;
-  /** The successor was restored from the very revision that they choose. */
-  readonly isSameRevision: boolean;
-  /** The chosen history was still backed up after the successor began. */
-  readonly hasGoneOn: boolean;
-  readonly isSameCluster: boolean;
+/** The state that a founder's `--restore-*` flags choose. `revision` is undefined if they give only a history. */
+interface Chosen {
+  readonly history: History;
+  readonly revision: number | undefined;
 }
 
-/** Flags stay in place long after a restore. Following them again would drop all that has happened since. */
+/**
+ * Flags stay in place long after a restore. Following them again would drop all that has happened since. `successor` succeeds the
+ * chosen history, from the revision `restored` on. A refusal's reason is the advice to the operator.
+ */
 export function judgeChoice(
-  facts: ChoiceFacts,
+  standing: Standing,
+  { history, revision }: Chosen,
+  { successor, restored }: { readonly successor: History; readonly restored: number },
 ): Verdict<"restore" | "name-revision" | "name-successor" | "remove-flags"> {
-  const { byDefault, isEarlierState, hasGoneOn } = facts;
-  if (!isEarlierState && byDefault === "chosen") return verdict("restore", "the flags change nothing");
-  if (isEarlierState && !facts.isSameRevision) return verdict("restore", "this revision has not been restored before");
-  if (hasGoneOn && facts.isSameCluster)
-    return verdict("restore", "the successor began for lack of proof, not by a restore");
-  if (hasGoneOn) return verdict("name-revision", "both histories have later revisions");
-  if (byDefault !== "another")
-    return verdict("name-successor", "a restore without the flags would not take the successor");
-  return verdict("remove-flags", "the flags are left over from an earlier restore");
+  const defaultId = defaultHistory(standing)?.id;
+  const { last } = history.newest;
+  const hasGoneOn = last !== restored && !replaces({ ...successor, hasSucceeded: true }, history, standing.histories);
+  const isSameCluster = successor.clusterId === history.clusterId;
+  const nameRevision = `history ${history.id} has gone on too; to restore its latest backup, add --restore-revision=${last}`;
+  const nameSuccessor = `to restore the successor, set --restore-history=${successor.id} and remove --restore-revision and --restore-time`;
+  const removeFlags = "to restore the latest backup, remove --restore-history, --restore-revision and --restore-time";
+  if (revision === undefined && defaultId === history.id) return verdict("restore", "the flags change nothing");
+  if (revision !== undefined && revision !== restored) return verdict("restore", "it has not been restored before");
+  if (hasGoneOn && isSameCluster) return verdict("restore", "the successor began for lack of proof, not by a restore");
+  if (hasGoneOn) return verdict("name-revision", nameRevision);
+  if (defaultId === undefined || defaultId === history.id) return verdict("name-successor", nameSuccessor);
+  return verdict("remove-flags", removeFlags);
 }
 
 async function refuseStaleChoice(
@@ -110,32 +112,18 @@ async function refuseStaleChoice(
   { history, revision }: FoundRestorePoint,
   choice: FoundingChoice,
 ): Promise<void> {
-  const isEarlierState = (choice.revision ?? choice.time) !== undefined;
-  if (!isEarlierState && choice.history === undefined) return;
-  const { histories, origins } = standing;
-  const defaultId = defaultHistory(standing)?.id;
-  for (const successor of histories.filter(({ predecessor }) => predecessor === history.id).reverse()) {
+  const chosen = { history, revision: (choice.revision ?? choice.time) === undefined ? undefined : revision };
+  if (chosen.revision === undefined && choice.history === undefined) return;
+  for (const successor of standing.histories.filter(({ predecessor }) => predecessor === history.id).reverse()) {
     const restored =
-      (await readOrigin(store, origins.get(successor.id), undefined)).revision ??
+      (await readOrigin(store, standing.origins.get(successor.id), undefined)).revision ??
       Number(await readText(store, successionNameOf(successor.id, history.id), undefined));
-    const { kind } = judgeChoice({
-      byDefault: defaultId === undefined ? "none" : defaultId === history.id ? "chosen" : "another",
-      isEarlierState,
-      isSameRevision: restored === revision,
-      isSameCluster: successor.clusterId === history.clusterId,
-      hasGoneOn:
-        history.newest.last !== restored && !replaces({ ...successor, hasSucceeded: true }, history, histories),
-    });
+    const { kind, reason } = judgeChoice(standing, chosen, { successor, restored });
     if (kind === "restore") continue;
     const { last, takenAt } = successor.newest;
-    const advice = {
-      "name-revision": `history ${history.id} has gone on too; to restore its latest backup, add --restore-revision=${history.newest.last}`,
-      "name-successor": `to restore the successor, set --restore-history=${successor.id} and remove --restore-revision and --restore-time`,
-      "remove-flags": "to restore the latest backup, remove --restore-history, --restore-revision and --restore-time",
-    }[kind];
     throw new BackupError(
       `history ${history.id} was restored before, and history ${successor.id} has succeeded it, up to revision ${last} at ` +
-        `${takenAt.toISOString()}; ${advice}; ` +
+        `${takenAt.toISOString()}; ${reason}; ` +
         'to go back deliberately, choose another revision or time, or use "etcdctl backup set-current" or "etcdutl snapshot restore"',
     );
   }

@@ -36,5 +36,5 @@ export {
   type RestorePoint,
 } from "./restoring.js";
 export type { BackupSource } from "./source-member.js";
-export type { NewHistoryPolicy } from "./succession.js";
 export { type BackupOptions, type BackupReport, CopyError, type TakenBackup, takeBackup } from "./take-backup.js";
+export type { NewHistoryPolicy } from "./writer.js";

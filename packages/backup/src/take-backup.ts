@@ -25,14 +25,8 @@ import { claimHistory, writerOf } from "./records.js";
 import { type Backups, Repository } from "./repository.js";
 import { hasOverdueFiles } from "./retention.js";
 import { type BackupSource, SourceMember } from "./source-member.js";
-import {
-  type NewHistoryPolicy,
-  policyFor,
-  recordOrigin,
-  refuseSecondBeginning,
-  SecondBeginningError,
-} from "./succession.js";
-import type { Provenance } from "./writer.js";
+import { recordOrigin, refuseSecondBeginning, SecondBeginningError } from "./succession.js";
+import type { NewHistoryPolicy, Provenance } from "./writer.js";
 
 export interface BackupOptions extends Provenance, Pick<ReceiveOptions, "onProgress" | "signal"> {
   /** A full one in any case. */
@@ -123,16 +117,15 @@ async function take(
   refuseClearText(repository, histories);
   const directory = plainDirectory ?? (await repository.scratch());
   await prepareDirectory(directory);
-  const newHistory = policyFor(options, found, options.newHistory ?? "same-cluster");
   const { proof: _, ...written } = await new BackupRun({
-    ...{ ...found, repository, directory, isFull, fullIntervalMs, newHistory, pacer: new Pacer(signal) },
+    ...{ ...found, repository, directory, isFull, fullIntervalMs, pacer: new Pacer(signal) },
     // In a plain directory, a file counts as soon as it has its name, so the origin is recorded during the run.
-    ...(isPlain && { beforeNewHistory: (beginning) => recordOrigin(repository, beginning, found, writer, signal) }),
+    ...(isPlain && { beforeNewHistory: (beginning) => recordOrigin(repository, beginning, found, signal) }),
   }).run();
   if (isPlain && !written.isNewHistory) await writeFirstRecord(repository, found.standing, signal);
   const prepare = async (): Promise<void> => {
     if (!histories.some(({ id }) => id === written.history)) await refuseSecondBeginning(repository, found, signal);
-    await recordOrigin(repository, written, found, writer, signal);
+    await recordOrigin(repository, written, found, signal);
   };
   const result = isPlain ? written : await uploadResult(repository, written, histories, signal, prepare);
   await options.onStored?.(result.history);

@@ -23,13 +23,29 @@ function combinations(flags, others = {}) {
   );
 }
 
-const [current, other] = [{ id: "current" }, { id: "other" }];
+const historyOf = (id, { last = 10, timeMs = 0, ...more } = {}) => ({
+  ...{ id, clusterId: 1n, files: [{ last: 10, takenAt: new Date(timeMs) }] },
+  ...{ newest: { last, takenAt: new Date(timeMs) }, ...more },
+});
+const [current, other] = [historyOf("current"), historyOf("other")];
+const member = { source: { clusterId: 1n, memberId: 1n } };
+
+/** A store with an intact record. `origins` has the origins by the histories' ids. */
+const storeOf = (histories, { origins = {}, aside = [], known = [], ...more }) => ({
+  ...{ histories, current, records: [{}], record: { known, revisions: { other: 10 } } },
+  ...{ origins: new Map(Object.entries(origins).filter(([, origin]) => origin)), aside: new Set(aside) },
+  ...{ undecided: [], newcomers: [], ahead: [], ...more },
+});
+const otherIf = (condition) => (condition ? ["other"] : []);
+const atMostOne = (...flags) => flags.filter(Boolean).length <= 1;
+
 const standingWith = (state, named) => ({
   current: named,
   undecided: state === "not-current" ? [] : [other],
   ahead: state === "ahead" ? [other] : [],
 });
 
+/** For each function, all combinations of facts that can occur together. */
 const allFacts = new Map([
   [
     judgeHistory,
@@ -47,8 +63,18 @@ const allFacts = new Map([
     judgeChoice,
     combinations("isEarlierState isSameRevision hasGoneOn isSameCluster", { byDefault: ["chosen", "another", "none"] }),
   ],
-  [judgeCandidate, combinations("isForced isRepeated isOriginalOfLast isBranchOfLast isInLine isDiscarded")],
-  [judgeOrder, combinations("isSuperseded isDiscarded mayBeDrill hasOwnRevisions isOwn")],
+  [
+    judgeCandidate,
+    combinations("isForced isRepeated isOriginalOfLast isBranchOfLast isInLine isDiscarded isAbandoned").filter(
+      (f) => atMostOne(f.isOriginalOfLast, f.isBranchOfLast) && atMostOne(f.isInLine, f.isDiscarded),
+    ),
+  ],
+  [
+    judgeOrder,
+    combinations("isSuperseded isDiscarded mayBeDrill hasOwnRevisions isOwn isMember").filter((f) =>
+      atMostOne(f.isDiscarded, f.mayBeDrill),
+    ),
+  ],
   [
     judgeLineage,
     combinations("isBehind mayBeRestored", {
@@ -61,8 +87,7 @@ const allFacts = new Map([
     judgeBeginning,
     combinations("", {
       policy: ["refuse", "same-cluster", "allow", "unless-proven"],
-      clusterId: [1n],
-      clusterIds: [[], [2n]],
+      histories: [[], [other]],
       first: [undefined, ...["differs", "related", "unknown"].map((kind) => ({ kind, reason: kind }))],
     }),
   ],
@@ -74,9 +99,16 @@ const allFacts = new Map([
   ],
   [
     judgeReview,
-    combinations("isFirst isOnlyHistory isCurrent isNewcomer isInLine", { record: ["none", "damaged", "intact"] }),
+    combinations("isFirst isOnlyHistory isCurrent isNewcomer isInLine", {
+      record: ["none", "damaged", "intact"],
+    }).filter((f) => (f.isCurrent ? f.isInLine && !f.isNewcomer : !f.isInLine || (f.isNewcomer && !f.isOnlyHistory))),
   ],
-  [judgeRival, combinations("isRestoredOrForced isNewcomer isFork mayBeOfLeader isWriterRepeated")],
+  [
+    judgeRival,
+    combinations("isListed isSetAside isRestoredOrForced isNewcomer isFork mayBeOfLeader isWriterRepeated").filter(
+      (f) => atMostOne(f.isRestoredOrForced, f.isFork, f.mayBeOfLeader),
+    ),
+  ],
   [
     judgeWatch,
     combinations("isAlive hasNewToken hasLostProof isRepeated hasRival isSameTimer", {
@@ -86,13 +118,87 @@ const allFacts = new Map([
   ],
 ]);
 
+/** The arguments that have these facts, for the functions that do not take the facts themselves. */
+const argumentsOf = {
+  judgeHistory(f) {
+    const history = historyOf("other", { last: f.laterRevisions === "none" ? 10 : 11 });
+    const predecessor = f.laterRevisions === "restored-or-forced" ? "current" : undefined;
+    const origins = { other: { cause: f.isUnrelated ? "other" : "unknown", predecessor } };
+    const store = storeOf([current, history], { origins, known: otherIf(f.isListed), aside: otherIf(f.isSetAside) });
+    return [f.isRecordIntact ? store : { ...store, record: undefined }, history, f];
+  },
+  judgeChoice(f) {
+    const history = historyOf("chosen", { timeMs: f.hasGoneOn ? 60_000 : 0 });
+    const successor = historyOf("next", { timeMs: 1000, predecessor: "chosen", clusterId: f.isSameCluster ? 1n : 2n });
+    const store = storeOf([history, successor], { current: { chosen: history, another: successor }[f.byDefault] });
+    const revision = f.isEarlierState ? 5 : undefined;
+    return [store, { history, revision }, { successor, restored: f.isSameRevision ? 5 : 6 }];
+  },
+  judgeCandidate(f) {
+    const history = historyOf("other", { predecessor: f.isBranchOfLast ? "branch" : undefined });
+    const last = historyOf("last", { predecessor: f.isOriginalOfLast ? "other" : undefined });
+    const histories = [current, history, last, historyOf("branch", { predecessor: "last" })];
+    const origins = { last: { cause: "force" }, branch: { cause: "restore" } };
+    const standing = storeOf(histories, {
+      origins,
+      aside: otherIf(f.isDiscarded),
+      ...(f.isInLine && { current: history }),
+    });
+    const abandoned = new Map(otherIf(f.isAbandoned).map((id) => [id, "it has another cluster's file"]));
+    return [{ histories, standing, member, writer: { ...f, lastHistory: "last", abandoned } }, history];
+  },
+  judgeOrder(f) {
+    const history = historyOf("other", { last: f.hasOwnRevisions ? 11 : 10 });
+    const origins = { other: { cause: f.mayBeDrill ? "force" : "proof" } };
+    const standing = storeOf([current, history], { origins, aside: otherIf(f.isDiscarded) });
+    const writer = f.isMember ? { member: "m", lastHistory: f.isOwn ? "other" : "current" } : {};
+    const header = { memberId: f.isOwn && !f.isMember ? 1n : 2n };
+    return [
+      { standing, member, writer, candidates: [{ supersedes: otherIf(f.isSuperseded) }] },
+      { history, header },
+    ];
+  },
+  judgeBeginning: (f) => [{ ...f, member }, f.first],
+  judgeOrigin(f) {
+    const standing = storeOf([current, other], {
+      origins: { other: { cause: "other" } },
+      known: otherIf(!f.wasEmptied),
+    });
+    const writer = { hasForked: f.hasForked, member: f.isMember ? "m" : undefined };
+    return [
+      { standing, writer, candidates: [{ history: other }] },
+      { ...f, from: f.isPredecessorInLine ? current : undefined },
+    ];
+  },
+  judgeReview(f) {
+    const own = historyOf("own", { predecessor: f.isInLine ? "current" : undefined });
+    const store = storeOf(f.isOnlyHistory ? [own] : [current, own], {
+      ...{ current: f.isCurrent ? own : current, newcomers: f.isNewcomer ? [own] : [] },
+      ...{ none: { records: [], record: undefined }, damaged: { record: undefined } }[f.record],
+    });
+    return [store, own, f];
+  },
+  judgeRival(f) {
+    const origin = f.isRestoredOrForced
+      ? { cause: "force", predecessor: "current" }
+      : { cause: f.isFork ? "fork" : "unknown" };
+    const store = storeOf([current, other], {
+      ...{ origins: { other: !f.mayBeOfLeader && origin }, newcomers: f.isNewcomer ? [other] : [] },
+      ...{ known: otherIf(f.isListed), aside: otherIf(f.isSetAside) },
+    });
+    return [store, other, { isRepeated: f.isWriterRepeated }];
+  },
+};
+
+const kindOf = (judge, facts) => judge(...(argumentsOf[judge.name]?.(facts) ?? [facts])).kind;
+
 const manual = readFileSync(new URL("../../../docs/internals/backup-choice.md", import.meta.url), "utf8");
 
 test.each([...allFacts.keys()].map((judge) => [judge.name, judge]))("%s has the rows of its table", (name, judge) => {
   const section = manual.split(/^#+ /m).find((text) => text.includes(`\`${name}\``));
   const documented = [...section.matchAll(/\| `([a-z-]+)` \|$/gm)].map(([, kind]) => kind);
   expect([...String(judge).matchAll(/verdict\)?\(\s*"([a-z-]+)"/g)].map(([, kind]) => kind)).toEqual(documented);
-  expect(new Set(allFacts.get(judge).map((facts) => judge(facts).kind))).toEqual(new Set(documented));
+  expect(new Set(allFacts.get(judge).map((facts) => kindOf(judge, facts)))).toEqual(new Set(documented));
 });
 
 /** Checks that all facts which meet the condition get one of the verdicts. */
@@ -100,7 +206,7 @@ function promise(text, judge, condition, ...kinds) {
   test(text, () => {
     const cases = allFacts.get(judge).filter(condition);
     expect(cases).not.toEqual([]);
-    expect(cases.filter((facts) => !kinds.includes(judge(facts).kind))).toEqual([]);
+    expect(cases.filter((facts) => !kinds.includes(kindOf(judge, facts)))).toEqual([]);
   });
 }
 
@@ -109,7 +215,7 @@ test("a restore takes the current history exactly when nothing suggests that it 
     const mayBeSuccessor = !facts.isListed && !facts.isSetAside && !facts.isUnrelated && !facts.hasOriginalLived;
     const mayBeStale =
       !facts.isRecordIntact || facts.hasComeBack || mayBeSuccessor || facts.laterRevisions === "same-cluster";
-    const { kind } = judgeRestore(standingWith(judgeHistory(facts).kind, current));
+    const { kind } = judgeRestore(standingWith(kindOf(judgeHistory, facts), current));
     expect({ ...facts, kind }).toEqual({ ...facts, kind: mayBeStale ? "refuse" : "take" });
   }
 });
@@ -184,8 +290,15 @@ promise(
 promise(
   "a member may continue a successor that is in line",
   judgeCandidate,
-  (f) => f.isInLine && !f.isForced && !f.isOriginalOfLast && !f.isDiscarded,
+  (f) => f.isInLine && !f.isForced && !f.isOriginalOfLast && !f.isAbandoned,
   "open",
+);
+promise(
+  "a writer does not go back to a history with another cluster's file",
+  judgeCandidate,
+  (f) => f.isAbandoned,
+  "closed",
+  "ignored",
 );
 promise(
   "a history that the cluster has left is tried late",
@@ -246,7 +359,7 @@ promise(
   "related",
 );
 
-const isAllowed = (f) => f.clusterIds.length === 0 || f.policy === "allow" || f.policy === "unless-proven";
+const isAllowed = (f) => f.histories.length === 0 || f.policy === "allow" || f.policy === "unless-proven";
 promise("an empty store or the operator's word allows a new history", judgeBeginning, isAllowed, "begin");
 promise(
   "a writer refuses the store of another cluster",
@@ -270,7 +383,7 @@ promise(
 test("a history may become current by itself exactly when it comes from one in line, and was not emptied", () => {
   for (const facts of allFacts.get(judgeOrigin)) {
     const hasEvidence = { none: false, restore: true, force: !facts.wasEmptied, proof: facts.isProbable }[facts.event];
-    const { kind } = judgeOrigin(facts);
+    const kind = kindOf(judgeOrigin, facts);
     const expected = hasEvidence && facts.isPredecessorInLine && !facts.hasForked && facts.event;
     expect({ ...facts, cause: maySucceed(kind) && kind }).toEqual({ ...facts, cause: expected });
   }
@@ -335,7 +448,19 @@ promise(
 const isBesideOthers = (f) => f.record === "intact" && !f.isOnlyHistory;
 promise("the current history looks for rivals", judgeReview, (f) => isBesideOthers(f) && f.isCurrent, "set-aside");
 promise("a successor watches", judgeReview, (f) => isBesideOthers(f) && !f.isCurrent && f.isInLine, "watch");
-promise("a drill blocks no restore while the original lives", judgeRival, (f) => f.isRestoredOrForced, "set-aside");
+const isNew = (f) => !f.isListed && !f.isSetAside;
+promise(
+  "a history is set aside at most once, and never one that the record lists",
+  judgeRival,
+  (f) => !isNew(f),
+  "leave",
+);
+promise(
+  "a drill blocks no restore while the original lives",
+  judgeRival,
+  (f) => isNew(f) && f.isRestoredOrForced,
+  "set-aside",
+);
 promise(
   "only the operator ends a fork, or a history's lead",
   judgeRival,

@@ -18,9 +18,21 @@ export interface Provenance {
   readonly isForced?: boolean | undefined;
 }
 
+/**
+ * Whether a member that continues none of the store's histories may begin a new one.
+ * - `same-cluster`: it may if the store is empty or has backups of its cluster id.
+ * - `refuse`: the same, except that it may not if its data contradicts those backups.
+ * - `allow`: it always may.
+ * - `unless-proven`: it always may. It may also have been restored, so keys from before a compaction prove no history.
+ */
+export type NewHistoryPolicy = "refuse" | "same-cluster" | "allow" | "unless-proven";
+
 export interface Writer extends Provenance {
+  readonly newHistory?: NewHistoryPolicy | undefined;
   /** The writer goes on backing up, as a member or `--follow` does. It is false for a single backup. */
   readonly isRepeated: boolean;
   /** The writer has left its history, because another cluster has written to it. */
   readonly hasForked?: boolean | undefined;
+  /** The ids of all histories that it has left for that reason, each with the finding. */
+  readonly abandoned?: ReadonlyMap<string, string> | undefined;
 }

@@ -9,10 +9,9 @@ import { writeFirstRecord } from "../current/write-record.js";
 import { BackupError } from "../error.js";
 import { canFollow } from "../lineage.js";
 import type { Pacer } from "../pacer.js";
-import { contradicts, type Finding } from "../proof-check.js";
 import type { Repository } from "../repository.js";
 import { type MemberJournal, SourceMember } from "../source-member.js";
-import { DeposedError, type NewHistoryPolicy, policyFor, recordOrigin, refuseSecondBeginning } from "../succession.js";
+import { DeposedError, recordOrigin, refuseSecondBeginning } from "../succession.js";
 import { refuseClearText, uploadResult } from "../take-backup.js";
 import type { Writer } from "../writer.js";
 import { type ChangeSource, journalSource, PolledSource } from "./change-source.js";
@@ -53,21 +52,14 @@ export class Attacher {
   readonly #pacer: Pacer;
   readonly #standby = new Standby();
   readonly #snapshot: StandbySnapshot;
-  /** Histories that have files of another cluster, by their ids. */
-  readonly #abandoned = new Map<string, Finding>();
-  #newHistory: NewHistoryPolicy;
-  #lastHistory: string | undefined;
-  /** These apply to the next history that is begun. */
-  #events: { readonly isForced: boolean; readonly hasForked: boolean };
+  #writer: Writer;
 
   constructor(client: EtcdClient, repository: Repository, options: ContinuousOptions, pacer: Pacer) {
     this.#client = client;
     this.#repository = repository;
     this.#options = options;
     this.#pacer = pacer;
-    this.#lastHistory = options.lastHistory;
-    this.#events = { isForced: options.isForced === true, hasForked: false };
-    this.#newHistory = options.newHistory ?? "same-cluster";
+    this.#writer = { ...options, isRepeated: true };
     this.#snapshot = new StandbySnapshot(client, options.timeoutMs ?? defaults.timeoutMs);
   }
 
@@ -130,7 +122,7 @@ export class Attacher {
     try {
       await this.#upload(result, histories, async () => {
         if (before === undefined) await this.#refuseSecondBeginning(found);
-        await recordOrigin(this.#repository, result, found, this.#writer, signal);
+        await recordOrigin(this.#repository, result, found, signal);
         if (before !== undefined) await writers.announce(this.#pacer);
       });
       if (result.file === undefined) await writeFirstRecord(this.#repository, found.standing, signal);
@@ -140,10 +132,10 @@ export class Attacher {
     }
     const buffer = own ?? (await this.#standby.take(position.revision)) ?? (await this.startBuffer(position.revision));
     await this.close();
-    this.#events = { isForced: false, hasForked: false };
+    this.#writer = { ...this.#writer, isForced: false, hasForked: false };
     // A client cannot know that it still talks to the same data directory.
-    if (this.#options.member !== undefined) this.#lastHistory = history;
-    if (this.#newHistory === "unless-proven") this.#newHistory = "allow";
+    if (this.#writer.member !== undefined) this.#writer = { ...this.#writer, lastHistory: history };
+    if (this.#writer.newHistory === "unless-proven") this.#writer = { ...this.#writer, newHistory: "allow" };
     if (earlier?.history !== history || source.journalId !== earlier.source.journalId) {
       listener?.started?.(history, position.revision, result.isNewHistory ? result.reason : undefined);
     }
@@ -159,7 +151,8 @@ export class Attacher {
 
   /** A full backup beside the shipments. */
   async takeFull({ history, source }: Attachment, histories: readonly History[], reason: string): Promise<void> {
-    const options = await this.#runOptions({ histories, member: await this.openMember(), candidates: [] });
+    const member = await this.openMember();
+    const options = await this.#runOptions({ histories, member, candidates: [], policy: "refuse" });
     const result = await new BackupRun(options).runFull(history);
     // The snapshot is of this history only if the member is still the same.
     await this.#upload(
@@ -171,8 +164,8 @@ export class Attacher {
 
   /** The member no longer continues the history, whatever its last file says. */
   abandon(history: string, reason: string): void {
-    this.#abandoned.set(history, contradicts(reason));
-    this.#events = { ...this.#events, hasForked: true };
+    const abandoned = new Map(this.#writer.abandoned).set(history, reason);
+    this.#writer = { ...this.#writer, abandoned, hasForked: true };
   }
 
   async startBuffer(revision: number): Promise<RecordBuffer> {
@@ -200,19 +193,12 @@ export class Attacher {
     if (this.#options.isDeposed?.() === true) throw new DeposedError("the new leader begins the next history");
   }
 
-  get #writer(): Writer {
-    return { ...this.#options, ...this.#events, lastHistory: this.#lastHistory, isRepeated: true };
-  }
-
   async #place(
     found: Survey,
     journal: MemberJournal | undefined,
     fullReason: string | undefined,
   ): Promise<ProvenResult> {
-    const candidates = found.candidates.map((each) => ({
-      ...each,
-      known: this.#abandoned.get(each.history.id) ?? each.known,
-    }));
+    const candidates = found.candidates.map((each) => ({ ...each }));
     // A member may have compacted what follows the history. The saved snapshot then has the oldest state that is left.
     const canResume = ({ history, header, position }: Candidate, savedRevision: number): boolean =>
       fullReason === undefined &&
@@ -249,12 +235,11 @@ export class Attacher {
     return result.isNewHistory ? result : { ...result, reason: fullReason ?? result.reason };
   }
 
-  async #runOptions(found: Omit<Survey, "standing">): Promise<RunOptions> {
+  async #runOptions(found: Omit<Survey, "standing" | "writer">): Promise<RunOptions> {
     const { fullIntervalMs } = this.#options;
     return {
       ...{ ...found, repository: this.#repository, directory: await this.#repository.scratch() },
       ...{ fullIntervalMs, pacer: this.#pacer, isFull: false, recordsIndex: true },
-      newHistory: policyFor(this.#options, found, this.#newHistory),
     };
   }
 

@@ -3,8 +3,7 @@
 import type { BackupFile } from "../backup-file.js";
 import type { Obstacle } from "../current/presence.js";
 import type { RestoreSettings } from "../current/restore-settings.js";
-import type { NewHistoryPolicy } from "../succession.js";
-import type { Provenance } from "../writer.js";
+import type { NewHistoryPolicy, Provenance } from "../writer.js";
 
 export interface ContinuousListener {
   /** Shipping begins or resumes in a history, which is new beside others if there is a reason. */

@@ -52,45 +52,32 @@ const reviewIntervalMs = 10_000;
 /** Listings of a large store take at most this share of the time. */
 const reviewShareMax = 0.1;
 
-export interface ReviewFacts {
-  readonly record: "none" | "damaged" | "intact";
-  /** The writer has begun its history in an empty store. */
-  readonly isFirst: boolean;
-  readonly isOnlyHistory: boolean;
-  readonly isCurrent: boolean;
-  readonly isNewcomer: boolean;
-  readonly isInLine: boolean;
-}
+type Step = "claim" | "infer" | "set-aside" | "watch" | "nothing";
 
-/** Decides what a writer does after it has listed the store. */
-export function judgeReview(facts: ReviewFacts): Verdict<"claim" | "infer" | "set-aside" | "watch" | "nothing"> {
-  const { record, isOnlyHistory } = facts;
-  if (record === "none" && facts.isFirst) return verdict("claim", "it is the store's first history");
-  if (record === "none") return verdict("infer", "release 1.0.0 or a copy command has filled the store");
-  if (isOnlyHistory && record === "damaged") return verdict("claim", "the record is damaged");
-  if (isOnlyHistory && facts.isNewcomer) return verdict("claim", "the record is left over from deleted backups");
-  if (facts.isCurrent) return verdict("set-aside", "the current history is alive");
-  if (facts.isInLine) return verdict("watch", "it may succeed the current history");
+/** Decides what the writer of `own` does after it has listed the store. */
+export function judgeReview(standing: Standing, own: History, { isFirst }: KeeperOptions): Verdict<Step> {
+  const { histories, records, record, current, newcomers } = standing;
+  const isAlone = histories.length === 1;
+  if (records.length === 0 && isFirst === true) return verdict("claim", "it is the store's first history");
+  if (records.length === 0) return verdict("infer", "release 1.0.0 or a copy command has filled the store");
+  if (isAlone && record === undefined) return verdict("claim", "the record is damaged");
+  if (isAlone && newcomers.includes(own)) return verdict("claim", "the record is left over from deleted backups");
+  if (own === current) return verdict("set-aside", "the current history is alive");
+  if (isInLine(standing, own.id)) return verdict("watch", "it may succeed the current history");
   return verdict("nothing", "only the operator can make it current");
 }
 
-/** What the writer of the current history knows of a history that the record does not list and nobody has set aside. */
-export interface RivalFacts {
-  readonly isRestoredOrForced: boolean;
-  readonly isNewcomer: boolean;
-  readonly isFork: boolean;
-  /** It has the writer's cluster id and no origin, so a leader of release 1.0.0 may have begun it. */
-  readonly mayBeOfLeader: boolean;
-  readonly isWriterRepeated: boolean;
-}
-
-export function judgeRival(facts: RivalFacts): Verdict<"set-aside" | "leave"> {
+/** Decides what the writer of the current history does about another one. */
+export function judgeRival(standing: Standing, rival: History, writer: KeeperOptions): Verdict<"set-aside" | "leave"> {
+  const { record, current, newcomers, origins, aside } = standing;
+  const origin = origins.get(rival.id);
+  const mayBeOfLeader = origin === undefined && rival.clusterId === current?.clusterId;
+  if (record?.known.includes(rival.id) !== false || aside.has(rival.id)) return verdict("leave", "it is not new");
   // It is set aside even if the original's sign of life has settled it, because a copy of the store can miss that overwrite.
-  if (facts.isRestoredOrForced) return verdict("set-aside", "the original is alive");
-  if (!facts.isNewcomer) return verdict("leave", "it is settled");
-  if (facts.isFork) return verdict("leave", "nothing shows which of the two clusters is the original");
-  if (facts.mayBeOfLeader && !facts.isWriterRepeated)
-    return verdict("leave", "it may be the cluster's continuous backup");
+  if (isRestoredOrForced(origin)) return verdict("set-aside", "the original is alive");
+  if (!newcomers.includes(rival)) return verdict("leave", "it is settled");
+  if (origin?.cause === "fork") return verdict("leave", "nothing shows which of the two clusters is the original");
+  if (mayBeOfLeader && !writer.isRepeated) return verdict("leave", "a leader of release 1.0.0 may have begun it");
   return verdict("set-aside", "the current history has outlived its beginning");
 }
 
@@ -206,15 +193,10 @@ export class HistoryKeeper {
 
   /** Returns whether it has written anything that changes the standing. */
   async #act(standing: Standing, listedAt: number): Promise<boolean> {
-    const { history: id, isFirst = false, signal } = this.#options;
-    const { histories, records, record, current, newcomers } = standing;
-    const own = histories.find((history) => history.id === id);
+    const { history: id, signal } = this.#options;
+    const own = standing.histories.find((history) => history.id === id);
     if (own === undefined) return false;
-    const { kind } = judgeReview({
-      record: records.length === 0 ? "none" : record === undefined ? "damaged" : "intact",
-      ...{ isFirst, isOnlyHistory: histories.length === 1 },
-      ...{ isCurrent: own === current, isNewcomer: newcomers.includes(own), isInLine: isInLine(standing, id) },
-    });
+    const { kind } = judgeReview(standing, own, this.#options);
     if (kind === "nothing") return false;
     if (kind === "set-aside") return this.#setRivalsAside(standing);
     if (kind === "watch") return this.#watch(standing, own, listedAt);
@@ -222,24 +204,16 @@ export class HistoryKeeper {
     else {
       // Another writer may have begun a history at the same time. The record leaves that out, which makes it a newcomer.
       await takeOver(this.#repository, { ...standing, histories: [own] }, own, [], signal);
-      if (histories.length > 1) await this.#setRivalsAside(await readStanding(this.#repository, signal));
+      if (standing.histories.length > 1) await this.#setRivalsAside(await readStanding(this.#repository, signal));
     }
     return true;
   }
 
-  async #setRivalsAside({ histories, record, current, newcomers, origins, aside }: Standing): Promise<boolean> {
+  async #setRivalsAside(standing: Standing): Promise<boolean> {
+    const { histories, current } = standing;
     if (current?.id !== this.#options.history) return false;
-    const factsOf = (history: History): RivalFacts => ({
-      isRestoredOrForced: isRestoredOrForced(origins.get(history.id)),
-      isNewcomer: newcomers.includes(history),
-      isFork: origins.get(history.id)?.cause === "fork",
-      mayBeOfLeader: !origins.has(history.id) && history.clusterId === current.clusterId,
-      isWriterRepeated: this.#options.isRepeated,
-    });
-    const unlisted = histories.filter(
-      ({ id }) => id !== current.id && record?.known.includes(id) === false && !aside.has(id),
-    );
-    const rivals = unlisted.filter((history) => judgeRival(factsOf(history)).kind === "set-aside");
+    const others = histories.filter((history) => history !== current);
+    const rivals = others.filter((history) => judgeRival(standing, history, this.#options).kind === "set-aside");
     // Only a sign of life after the listing shows that this history has outlived their beginning.
     if (rivals.length === 0 || !(await this.showLife())) return false;
     assert(!rivals.includes(current), "the current history is never set aside");

@@ -23,29 +23,23 @@ export interface Standing extends Recorded {
   readonly ahead: readonly History[];
 }
 
-/** What the store shows of a history other than the current one. */
-export interface HistoryFacts {
-  readonly isRecordIntact: boolean;
+/** The facts about a history that take further requests to the store. */
+interface Life {
   /** A successor has taken the history for dead, and it has shown life since. */
   readonly hasComeBack: boolean;
-  /** The store had the history when the record was written. */
-  readonly isListed: boolean;
-  readonly isSetAside: boolean;
-  /** Its origin has the cause `other`: a member of an emptied or unrelated cluster began it. */
-  readonly isUnrelated: boolean;
   /** It began with a restore or a forced start, and the original has shown life since. */
   readonly hasOriginalLived: boolean;
-  /** Whose revisions it has beyond both the current history's and those that the record lists for it. */
-  readonly laterRevisions: "none" | "same-cluster" | "restored-or-forced";
 }
 
+type HistoryState = "undecided" | "newcomer" | "ahead" | "not-current";
+
 /** A history is settled if something shows that it has not taken the current one's place. Until then it is a newcomer. */
-export function judgeHistory(facts: HistoryFacts): Verdict<"undecided" | "newcomer" | "ahead" | "not-current"> {
-  const isSettled = facts.isListed || facts.isSetAside || facts.isUnrelated || facts.hasOriginalLived;
-  if (!facts.isRecordIntact) return verdict("undecided", "the record is damaged");
-  if (facts.hasComeBack) return verdict("undecided", "it was taken for dead, and has shown life since");
+export function judgeHistory(found: Recorded, history: History, life: Life): Verdict<HistoryState> {
+  const isSettled = isSettledByNotes(found, history.id) || life.hasOriginalLived;
+  if (found.record === undefined) return verdict("undecided", "the record is damaged");
+  if (life.hasComeBack) return verdict("undecided", "it was taken for dead, and has shown life since");
   if (!isSettled) return verdict("newcomer", "it began after the record was written");
-  if (facts.laterRevisions === "same-cluster") return verdict("ahead", "it has gained later revisions");
+  if (isAhead(found, history)) return verdict("ahead", "it has gained later revisions");
   return verdict("not-current", "it is settled, and has no later revision of the same cluster");
 }
 
@@ -70,7 +64,7 @@ export async function readStanding(repository: Repository, signal?: Signal): Pro
   const current = latest.number === previous?.number ? undefined : histories.find(({ id }) => id === latest.history);
   const recorded = { ...listing, record, current };
   for (const history of histories.filter((each) => each !== current)) {
-    const { kind } = judgeHistory(await factsOf(repository.store, recorded, history, signal));
+    const { kind } = judgeHistory(recorded, history, await readLife(repository.store, recorded, history, signal));
     if (kind === "undecided" || kind === "newcomer") undecided.push(history);
     if (kind === "newcomer") newcomers.push(history);
     if (kind === "ahead") ahead.push(history);
@@ -81,39 +75,37 @@ export async function readStanding(repository: Repository, signal?: Signal): Pro
 /** Reading a sign of life takes a request, so only the histories that were replaced last get one. */
 const readSignsMax = 8;
 
-async function factsOf(store: ObjectStore, found: Recorded, history: History, signal: Signal): Promise<HistoryFacts> {
-  const { record, histories, origins, aside } = found;
+async function readLife(store: ObjectStore, found: Recorded, history: History, signal: Signal): Promise<Life> {
+  const { record, histories, origins } = found;
   const { id, predecessor } = history;
-  const isRecordIntact = record !== undefined;
-  const isListed = record?.known.includes(id) === true;
-  const isSetAside = aside.has(id);
-  const isUnrelated = causeOf(found, id) === "other";
   const lastSeen = record?.replaced.find((each) => each.id === id);
   let hasComeBack = lastSeen !== undefined && hasShownLife(lastSeen, markOfFiles(history));
   if (lastSeen !== undefined && record?.replaced.slice(-readSignsMax).includes(lastSeen))
     hasComeBack = await hasLivedSince(store, history, lastSeen, signal);
   // The origin takes a request too, so it is read only where nothing else decides.
-  const needsOrigin = isRecordIntact && !isListed && !isSetAside && !isUnrelated;
-  const { mark } = await readOrigin(store, needsOrigin ? origins.get(id) : undefined, signal);
-  const original = mark && histories.find((each) => each.id === predecessor);
+  if (record === undefined || isSettledByNotes(found, id)) return { hasComeBack, hasOriginalLived: false };
+  const { mark } = await readOrigin(store, origins.get(id), signal);
+  const original = histories.find((each) => each.id === predecessor);
   const hasOriginalLived = mark && original ? await hasLivedSince(store, original, mark, signal) : false;
-  const laterRevisions = laterRevisionsOf(found, history);
-  return { isRecordIntact, hasComeBack, isListed, isSetAside, isUnrelated, hasOriginalLived, laterRevisions };
+  return { hasComeBack, hasOriginalLived };
 }
 
-function laterRevisionsOf(found: Recorded, history: History): HistoryFacts["laterRevisions"] {
-  const { record, current, histories, origins } = found;
+/** The record lists the history, it was set aside, or a member of an emptied or unrelated cluster began it. */
+function isSettledByNotes(found: Recorded, id: string): boolean {
+  return found.record?.known.includes(id) === true || found.aside.has(id) || causeOf(found, id) === "other";
+}
+
+/** Whether the current history's own cluster has written revisions to this one that neither the record nor that history has. */
+function isAhead({ record, current, histories, origins }: Recorded, history: History): boolean {
   const { id, clusterId, newest } = history;
   // A record of release 1.1 lists no revisions. Its choice must stay valid, so its histories count as unchanged.
   const listed = record?.known.includes(id) === true ? (record.revisions[id] ?? newest.last) : 0;
-  if (current === undefined || newest.last <= Math.max(listed, current.newest.last)) return "none";
+  if (current === undefined || newest.last <= Math.max(listed, current.newest.last)) return false;
   const shared = ancestryOf(current, histories);
   // Where no origin records a restore, a new cluster id still reveals it.
   const hasSameId = histories.some((each) => shared.has(each.id) && mayBeOfCluster(each, clusterId));
   const branch = [...ancestryOf(history, histories)].filter((each) => !shared.has(each));
-  return hasSameId && !branch.some((each) => isRestoredOrForced(origins.get(each)))
-    ? "same-cluster"
-    : "restored-or-forced";
+  return hasSameId && !branch.some((each) => isRestoredOrForced(origins.get(each)));
 }
 
 /** This includes the restore of a history that is not current, whose origin has the cause `unknown` but names a predecessor. */

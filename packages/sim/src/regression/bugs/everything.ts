@@ -143,7 +143,7 @@ export const everythingBugs: readonly Bug[] = [
     name: "continued-history-refused",
     history: "our own: a history that went on after one leader had begun another is refused as restored before",
     file: "backup/src/founding.ts",
-    find: "hasGoneOn && facts.isSameCluster",
+    find: "hasGoneOn && isSameCluster",
     replace: "false",
     unitTest: "backup/src/verdict.test.ts",
     replay: undefined,
