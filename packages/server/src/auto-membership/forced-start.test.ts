@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { gatherForceFacts, objectionToForce } from "./forced-start.js";
+import { objectionToForce } from "./forced-start.js";
 
 const urlOf = (id) => `http://m${id}:1`;
 
@@ -14,9 +14,7 @@ function isForced({ voters, learners = [], running, isLeftOver = false }) {
     if (status?.claim) return { url: urlOf(id), kind: "starting", claim: { ...claim, ...status.claim } };
     return { url: urlOf(id), ...(status ? { kind: "member", ...claim, ...status } : { kind: "silent" }) };
   });
-  return (
-    objectionToForce(gatherForceFacts({ instance: "self", ownUrls: [urlOf(1)], isLeftOver }, contacts)) === undefined
-  );
+  return objectionToForce({ instance: "self", ownUrls: [urlOf(1)], isLeftOver, contacts }) === undefined;
 }
 
 const wiped = { kind: "waiting" };
@@ -47,4 +45,16 @@ test.each([
   ["it is left over, and the others are wiped", { voters: three, running: { 2: wiped, 3: wiped }, isLeftOver: true }],
 ])("the flag counts when %s", (_, cluster) => {
   expect(isForced(cluster)).toBe(true);
+});
+
+test("the flag acts only without a quorum, on one member, and once unless most others are waiting", () => {
+  const states = { running: {}, silent: undefined, wiped, forcing: { kind: "starting", forcing: "other" } };
+  const names = Object.keys(states);
+  for (const others of names.flatMap((second) => names.map((third) => [second, third]))) {
+    for (const isLeftOver of [false, true]) {
+      const acts = isForced({ voters: three, running: { 2: states[others[0]], 3: states[others[1]] }, isLeftOver });
+      const allowed = isLeftOver ? ["wiped"] : ["wiped", "silent"];
+      expect([others, isLeftOver, acts]).toEqual([others, isLeftOver, others.every((name) => allowed.includes(name))]);
+    }
+  }
 });

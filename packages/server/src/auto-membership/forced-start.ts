@@ -19,38 +19,25 @@ import { votersIn } from "./witnesses.js";
 const markerName = "JOIN.forced";
 
 export interface ForceFacts {
-  /** This member and the intact voters that respond are a majority. */
-  readonly hasQuorum: boolean;
-  /** The URL of another member that is starting with the flag. */
-  readonly otherForcingUrl: string | undefined;
+  readonly instance: string;
+  readonly ownUrls: readonly string[];
   /** The marker exists. */
   readonly isLeftOver: boolean;
-  /** Most of the others respond, and wait to join a cluster. */
-  readonly areMostWaiting: boolean;
+  readonly contacts: readonly Contact[];
 }
 
 /** Returns why the flag is ignored, or undefined if it acts. The cases are the rows of "A forced start" in docs/internals. */
-export function objectionToForce(facts: ForceFacts): string | undefined {
-  if (facts.hasQuorum)
+export function objectionToForce({ instance, ownUrls, isLeftOver, contacts }: ForceFacts): string | undefined {
+  const otherForcing = contacts.find((each) => each.kind === "starting" && (each.forcing ?? instance) !== instance);
+  const others = contacts.filter(({ url }) => !ownUrls.includes(url));
+  const areMostWaiting = 2 * others.filter(({ kind }) => kind === "waiting").length > others.length;
+  if (hasQuorum(claimsIn(contacts), ownUrls))
     return "enough members for a quorum are running; remove the flag, or stop them first to discard their data";
-  if (facts.otherForcingUrl !== undefined)
-    return `the member at ${shownUrl(facts.otherForcingUrl)} is starting with it too; give it to one member only`;
-  if (facts.isLeftOver && !facts.areMostWaiting)
+  if (otherForcing !== undefined)
+    return `the member at ${shownUrl(otherForcing.url)} is starting with it too; give it to one member only`;
+  if (isLeftOver && !areMostWaiting)
     return `it is left over from an earlier start; remove it, or delete ${markerName} in the data directory to force a new cluster again`;
   return undefined;
-}
-
-export function gatherForceFacts(
-  { instance, ownUrls, isLeftOver }: { instance: string; ownUrls: readonly string[]; isLeftOver: boolean },
-  contacts: readonly Contact[],
-): ForceFacts {
-  const others = contacts.filter(({ url }) => !ownUrls.includes(url));
-  return {
-    hasQuorum: hasQuorum(claimsIn(contacts), ownUrls),
-    otherForcingUrl: contacts.find((each) => each.kind === "starting" && (each.forcing ?? instance) !== instance)?.url,
-    isLeftOver,
-    areMostWaiting: 2 * others.filter(({ kind }) => kind === "waiting").length > others.length,
-  };
 }
 
 /** Asks the other members, and logs a warning if the flag is ignored. Resolves with whether it acts. Rejects with `DiskError`. */
@@ -78,7 +65,7 @@ export async function decideOnForce(parts: JoinParts): Promise<boolean> {
   await poll.gather(allUrls, listenMs(parts), () => hasQuorum(running(), ownUrls));
   // The silence of a higher ordinal does not count, because most of those have never existed.
   const contacts = related().filter(({ kind, url }) => kind !== "silent" || urls().includes(url));
-  const reason = objectionToForce(gatherForceFacts({ instance, ownUrls, isLeftOver }, contacts));
+  const reason = objectionToForce({ instance, ownUrls, isLeftOver, contacts });
   if (reason === undefined) return true;
   const members = [...new Set(running().map(({ name }) => name))];
   env.logger.log("warn", `automatic membership: ignoring --force-new-cluster, because ${reason}`, { members });

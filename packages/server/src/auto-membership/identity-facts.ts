@@ -2,26 +2,13 @@
 
 import { listsAt, listsUrl, sharesUrl } from "./addresses.js";
 import { isStranger } from "./cluster-name.js";
-import type { Displacement, IdentityFacts, Place, Superseded } from "./identity.js";
+import type { IdentityFacts, Place, Situation, Superseded } from "./identity.js";
 import { type Contact, claimAt, idOf, tableOf } from "./messages.js";
 import { isSoleVoter, type OwnIdentity, storedUrlsOf } from "./own-identity.js";
 import { hasDiverged, isForcedApart, votersIn, vouches, type Witness, witnessesIn } from "./witnesses.js";
 
-/** What the caller knows besides the files and the responses. For the picked fields, see `IdentityFacts`. */
-export interface Situation
-  extends Pick<IdentityFacts, "isStarting" | "isUnsafeRejoin" | "isInWorkingQuorum" | "isRemovalReported"> {
-  /** The finding that is recorded in the data directory. */
-  readonly earlier?: Displacement | undefined;
-  /** The member's last leader, if it is no longer connected to any. */
-  readonly lostLeaderId?: bigint | undefined;
-  /** The URLs at which requests have reached this process in the last few seconds. */
-  readonly recentUrls?: readonly string[];
-  /** A leader that is not the member's own, and has just sent it entries or a heartbeat. */
-  readonly callingLeader?: IdentityFacts["otherLeader"];
-}
-
 export function gatherFacts(own: OwnIdentity, contacts: readonly Contact[], situation: Situation): IdentityFacts {
-  const { earlier, lostLeaderId, recentUrls = [], callingLeader, ...flags } = situation;
+  const { earlier, lostLeaderId, recentUrls = [], otherLeader } = situation;
   const witnesses = witnessesIn(own, contacts);
   const peers = witnesses.filter(({ role }) => role === "peer");
   const others = witnesses.filter(({ role }) => role === "other-cluster");
@@ -35,8 +22,8 @@ export function gatherFacts(own: OwnIdentity, contacts: readonly Contact[], situ
   const isLostLeader = ({ id, url }: Witness): boolean =>
     idOf(id) === lostLeaderId && listsAt(own.members, lostLeaderId, url);
   return {
-    ...{ ...flags, own, place, isVouchedFor, isSoleVoter: isSoleVoter(own), wasDuplicate: taken !== undefined },
-    otherLeader: callingLeader && !own.removedIds.includes(callingLeader.id) ? callingLeader : undefined,
+    ...{ ...situation, own, place, isVouchedFor, isSoleVoter: isSoleVoter(own) },
+    otherLeader: otherLeader && !own.removedIds.includes(otherLeader.id) ? otherLeader : undefined,
     remover: accusers.find((peer) => hasRemoved(own, peer)),
     peerAhead: accusers.find((peer) => showsLostEntries(own, peer)),
     isRemovedByLeader: witnesses.some(

@@ -7,8 +7,8 @@ import type { JoinMismatch, Rival } from "@etcd-ts/api/internal";
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { Timer } from "../env.js";
 import { founderUrls } from "./addresses.js";
-import { judgeIdentity, removedReason, type Verdict } from "./identity.js";
-import { gatherFacts, type Situation } from "./identity-facts.js";
+import { judgeIdentity, removedReason, type Situation, type Verdict } from "./identity.js";
+import { gatherFacts } from "./identity-facts.js";
 import { recordOf, writeRecord } from "./join-record.js";
 import type { MemberMove } from "./member-move.js";
 import { isSoleVoter, type OwnIdentity, requestOf } from "./own-identity.js";
@@ -85,8 +85,8 @@ export class IdentityWatch {
   /** Stops the member if the verdict on an ignored message says so. */
   handleIgnored(message: Message): void {
     if (!isFromLeader(message)) return;
-    const callingLeader = { id: message.from, url: this.#parts.callers.urlOf(message.from) };
-    const verdict = judgeIdentity(gatherFacts(this.#ports.own(), [], { callingLeader }));
+    const otherLeader = { id: message.from, url: this.#parts.callers.urlOf(message.from) };
+    const verdict = judgeIdentity(gatherFacts(this.#ports.own(), [], { otherLeader }));
     if (!verdict.mayRun) this.#yield(verdict);
   }
 

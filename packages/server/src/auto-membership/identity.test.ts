@@ -149,7 +149,7 @@ test.each([
 });
 
 test("a leader that the only voter has removed does not stop it", () => {
-  const mayRun = (id) => judge(self(forced), [], undefined, { callingLeader: { id } }).mayRun;
+  const mayRun = (id) => judge(self(forced), [], undefined, { otherLeader: { id } }).mayRun;
   expect([mayRun(2n), mayRun(4n)]).toEqual([true, false]);
 });
 

@@ -8,23 +8,30 @@ import { hexId } from "../peers/identity.js";
 import type { OwnIdentity } from "./own-identity.js";
 import { isForcedApart, type Witness } from "./witnesses.js";
 
-type Own = Pick<OwnIdentity, "advertisedUrls" | "clusterId" | "forceId" | "id">;
-
-/** A fact that is absent is false. */
-export interface IdentityFacts {
-  readonly own: Own;
+/** What a caller knows besides the files and the responses. A fact that is absent is false. */
+export interface Situation {
   /** The member has been opened, and has sent no Raft message yet. */
   readonly isStarting?: boolean;
   readonly isUnsafeRejoin?: boolean;
-  readonly isSoleVoter: boolean;
   /** It runs as one of two or more voters, and has had a leader so recently that an election may still be under way. */
   readonly isInWorkingQuorum?: boolean;
-  /** Another voter that has a leader lists this member. */
-  readonly isVouchedFor: boolean;
-  /** A leader that it neither follows nor has removed has sent it a Raft message. Those are not signed. */
-  readonly otherLeader: { readonly id: bigint; readonly url: string | undefined } | undefined;
+  /** Its last leader, if it is no longer connected to any. */
+  readonly lostLeaderId?: bigint | undefined;
+  /** A leader that it does not follow has sent it an unsigned Raft message. One that it has removed does not count. */
+  readonly otherLeader?: { readonly id: bigint; readonly url: string | undefined } | undefined;
   /** A Raft request was refused because this member has been removed. That response is not signed either. */
   readonly isRemovalReported?: boolean;
+  /** The URLs at which requests have reached this process in the last few seconds. */
+  readonly recentUrls?: readonly string[];
+  /** The finding that is recorded in the data directory. */
+  readonly earlier?: Displacement | undefined;
+}
+
+export interface IdentityFacts extends Situation {
+  readonly own: OwnIdentity;
+  readonly isSoleVoter: boolean;
+  /** Another voter that has a leader lists this member. */
+  readonly isVouchedFor: boolean;
   /** Some running process says in a signed response that it has removed this member. It need not be a peer. */
   readonly isRemovalClaimed: boolean;
   /** Its own leader says so, and has disconnected it. While the connection lasts, a copy of the leader may be speaking. */
@@ -40,8 +47,6 @@ export interface IdentityFacts {
   readonly isReachedAtPlace: boolean;
   /** Another process that responds at the place under this member's id. */
   readonly twin: Witness | undefined;
-  /** The data directory has the record of a twin. */
-  readonly wasDuplicate: boolean;
   /** A member of another cluster that has a leader, more voters, and a member at this member's URL. */
   readonly successor: Witness | undefined;
   /** The data directory records a `successor` that was found earlier, and no response has shown otherwise since. */
@@ -84,6 +89,7 @@ export const removedReason: string = "the member has been permanently removed fr
 export function judgeIdentity(facts: IdentityFacts): Verdict {
   const { own, otherLeader, remover, peerAhead, twin, standing, successor, heir, leaderlessCaller } = facts;
   const { isStarting = false, isUnsafeRejoin = false, isInWorkingQuorum = false, isSoleVoter, isVouchedFor } = facts;
+  const wasDuplicate = facts.earlier?.kind === "duplicate";
   const keepsId = isInWorkingQuorum && !facts.isRemovedByLeader;
 
   // 1. Another leader calls a sole voter.
@@ -100,7 +106,7 @@ export function judgeIdentity(facts: IdentityFacts): Verdict {
   // 5. Another process responds at the member's place, under its id.
   if (twin) return { ...duplicateOf(facts, twin), mayRun: isInWorkingQuorum && facts.isReachedAtPlace };
   // 6. Row 5 applied earlier, and no request to the place has reached this process.
-  if (facts.wasDuplicate && !facts.isAtPlace && !isUnsafeRejoin) return { ...elsewhere(facts), mayRun: false };
+  if (wasDuplicate && !facts.isAtPlace && !isUnsafeRejoin) return { ...elsewhere(facts), mayRun: false };
   // 7. Another cluster has more voters and a member at this member's URL, or was recorded as such.
   if (!isVouchedFor && standing) return { ...standing, mayRun: isInWorkingQuorum };
   if (!isVouchedFor && successor) return { ...supersededBy(own, successor), mayRun: isInWorkingQuorum };
@@ -119,7 +125,7 @@ export function judgeIdentity(facts: IdentityFacts): Verdict {
 const otherClusterSteps =
   "if DNS is wrong, correct it; to join that one, move the data directory aside, and to keep these files, stop that cluster";
 
-function contradictedBy(own: Own, { id, url }: NonNullable<IdentityFacts["otherLeader"]>): Finding {
+function contradictedBy(own: OwnIdentity, { id, url }: NonNullable<IdentityFacts["otherLeader"]>): Finding {
   const leader = `member ${hexId(id)}${url === undefined ? "" : ` at ${shownUrl(url)}`}`;
   const reason =
     `its files make it the only voter, but ${leader} leads a cluster that has the same id and counts this member in. ` +
@@ -132,7 +138,7 @@ function contradictedBy(own: Own, { id, url }: NonNullable<IdentityFacts["otherL
   return { kind: "contradicted", reason };
 }
 
-function obsolete(own: Own, peer: Witness, why: "removed" | "behind"): Finding {
+function obsolete(own: OwnIdentity, peer: Witness, why: "removed" | "behind"): Finding {
   const reason =
     why === "removed"
       ? `${removedReason}, as ${nameOf(peer)} reports`
@@ -157,14 +163,14 @@ function elsewhere({ own, place }: IdentityFacts): Finding {
   return { kind: "elsewhere", reason };
 }
 
-function supersededBy(own: Own, { url, clusterId }: Witness): Finding {
+function supersededBy(own: OwnIdentity, { url, clusterId }: Witness): Finding {
   const reason =
     `its files are of cluster ${hexId(own.clusterId)}, but its peer URL belongs to the larger cluster ${clusterId} ` +
     `at ${shownUrl(url)}; ${otherClusterSteps} and start this member once with --unsafe-rejoin`;
   return { kind: "superseded", reason, url, clusterId };
 }
 
-function replacedBy(own: Own, { url, clusterId }: Witness): Finding {
+function replacedBy(own: OwnIdentity, { url, clusterId }: Witness): Finding {
   const reason = `its files are of cluster ${hexId(own.clusterId)}, which has no quorum left, and cluster ${clusterId} runs in its place at ${shownUrl(url)}; ${otherClusterSteps}`;
   return { kind: "doubtful", reason };
 }

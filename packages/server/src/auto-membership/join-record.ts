@@ -26,12 +26,12 @@ interface Started {
   readonly hasStarted: boolean;
 }
 
-export interface FoundedRecord extends Started {
+interface FoundedRecord extends Started {
   readonly kind: "founded";
   readonly founding: Founding;
 }
 
-export interface AdmittedRecord extends Started {
+interface AdmittedRecord extends Started {
   readonly kind: "admitted";
   readonly id: string;
   readonly clusterId: string;

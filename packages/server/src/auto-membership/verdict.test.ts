@@ -2,7 +2,6 @@
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { objectionToForce } from "./forced-start.js";
 import { judgeIdentity } from "./identity.js";
 import { recordOf } from "./join-record.js";
 
@@ -23,7 +22,7 @@ const always = {
   leaderlessCaller: witness,
 };
 const atStart = {
-  ...{ isUnsafeRejoin: true, wasDuplicate: true },
+  ...{ isUnsafeRejoin: true, earlier: { kind: "duplicate" } },
   standing: { kind: "superseded", reason: "recorded", url: "m2", clusterId: "b" },
 };
 const whileRunning = {
@@ -35,6 +34,7 @@ const cases = [
   ...combinations({ ...always, ...whileRunning }),
 ].map((facts) => [facts, judgeIdentity({ own, place, ...facts })]);
 
+const wasDuplicate = (f) => f.earlier?.kind === "duplicate";
 const isRefuted = (f) => f.remover || f.peerAhead;
 const isDisplaced = (f) => !f.isVouchedFor && (f.successor || f.standing || f.heir);
 const isCalledAlone = (f) => f.isSoleVoter && f.otherLeader;
@@ -91,16 +91,16 @@ test.each([
   [
     "a member starts at a new URL only with --unsafe-rejoin, or as a sole voter that has never met its copy",
     (f, verdict) => f.isStarting && !f.isAtPlace && verdict.mayRun,
-    (f, verdict) => verdict.kind === "elsewhere" && (f.isUnsafeRejoin || (f.isSoleVoter && !f.wasDuplicate)),
+    (f, verdict) => verdict.kind === "elsewhere" && (f.isUnsafeRejoin || (f.isSoleVoter && !wasDuplicate(f))),
   ],
   [
     "those two may move, unless there is evidence against them",
-    (f) => f.isStarting && !hasEvidence(f) && (f.isUnsafeRejoin || (f.isSoleVoter && !f.wasDuplicate)),
+    (f) => f.isStarting && !hasEvidence(f) && (f.isUnsafeRejoin || (f.isSoleVoter && !wasDuplicate(f))),
     runs,
   ],
   [
     "a finding that can be withdrawn never replaces the record of a duplicate",
-    (f) => f.wasDuplicate && !f.isAtPlace && !f.isUnsafeRejoin,
+    (f) => wasDuplicate(f) && !f.isAtPlace && !f.isUnsafeRejoin,
     (_, verdict) => verdict.kind !== "superseded",
   ],
 ])("%s", (_, applies, holds) => {
@@ -123,15 +123,6 @@ test("the record of a verdict has the stored format, and a finding only if a sig
   });
   expect(() => keysOf({ kind: "obsolete", mayRun: true })).toThrow("assertion failed");
   expect(() => keysOf({ kind: "doubtful", mayRun: false })).toThrow("assertion failed");
-});
-
-test("--force-new-cluster acts only without a quorum, on one member, and once unless most others are waiting", () => {
-  const facts = combinations({ hasQuorum: true, otherForcingUrl: "m2", isLeftOver: true, areMostWaiting: true });
-  expect(facts.filter((each) => objectionToForce(each) === undefined)).toEqual([
-    {},
-    { areMostWaiting: true },
-    { isLeftOver: true, areMostWaiting: true },
-  ]);
 });
 
 test("the function has the rows of the table in docs/internals", () => {
