@@ -50,9 +50,6 @@ interface MessagePlace {
   readonly after: number;
 }
 
-/** While a handler is called with it: a request that was put together in memory of its own. */
-let unsharedRequest: Uint8Array | undefined;
-
 export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   ended = false;
   arrivedMs = 0;
@@ -71,6 +68,8 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   #receiver: StreamReceiver | undefined;
   /** The request message of a unary call has been handed on. */
   #requestSeen = false;
+  /** While the handler is called with it: a request that was put together in memory of its own. */
+  #unsharedRequest: Uint8Array | undefined;
   #paused = false;
   #delivering = false;
   #halfCloseDue = false;
@@ -220,7 +219,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   }
 
   keep(request: Uint8Array): Uint8Array {
-    return request === unsharedRequest ? request : request.slice();
+    return request === this.#unsharedRequest ? request : request.slice();
   }
 
   end(given: Status): void {
@@ -328,9 +327,9 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
       this.arrivedMs = this.#config.connection.nowMs;
       this.#observe(handler.observer);
       this.#observer?.received(message, this.#known);
-      if (mayKeep) unsharedRequest = message;
+      if (mayKeep) this.#unsharedRequest = message;
       handler.handle(this, message);
-      unsharedRequest = undefined;
+      this.#unsharedRequest = undefined;
     }
     return !this.#paused && !this.ended;
   }
