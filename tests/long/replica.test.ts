@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { connect } from "node:http2";
 import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
+import { GrpcServer } from "@etcd-ts/grpc";
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster } from "../../harness/cluster/cluster.js";
 import { addReplica, useReplica } from "../../harness/cluster/replica.js";
@@ -185,6 +186,10 @@ test("its clients outlive the leader, and `member replace` replaces that beside 
   const { cluster, own } = await start([room], 3);
   const leader = await cluster.leader();
   await leader.process.stop({ force: true });
+  // The command waits for a closed port until its timeout, but gives up at once after an error.
+  const withoutServices = new GrpcServer({ services: new Map() });
+  onTestFinished(() => withoutServices.close(0));
+  await withoutServices.listen({ host: leader.process.host, port: leader.process.port });
   await own.kv.put("key", "value", { timeoutMs: 60_000 });
   const endpoints = cluster.others(leader).map(({ process }) => process.endpoint);
   // The command would wait for the new member to start.
