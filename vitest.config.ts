@@ -1,3 +1,4 @@
+import { availableParallelism } from "node:os";
 import { defineConfig } from "vitest/config";
 import { builtCode, builtFiles } from "./harness/vitest/built-code.js";
 import { replacedSource } from "./harness/vitest/replaced-source.js";
@@ -10,13 +11,29 @@ const foreign = "tests/{interop,console,robustness}/**/*.test.ts";
 const contracts = "tests/contract/**/*.test.ts";
 const etcd3Contracts = "tests/contract/etcd3/**/*.test.ts";
 
+/** `npm test` runs a sample of the cases in these files. `long` runs all cases, because it provides `isFullCount`. */
+const sampled = [
+  "packages/sim/src/slow/{failover,peer-messages}.test.ts",
+  "packages/store/src/{lease,mvcc}/slow/*.test.ts",
+  "tests/codec/codec-oracle.test.ts",
+  "tests/e2e/{backup-polled,manual,sdk-options}.test.ts",
+];
+
 const ourEtcd3 = { etcd3: "@etcd-ts/client/compat/etcd3" };
 
 /** These limits only end a test that hangs. No test may need the machine to be fast to stay within them. */
 const patience = { testTimeout: 300_000, hookTimeout: 300_000, expect: { poll: { timeout: 120_000 } } };
 
+const setupFiles = ["harness/vitest/equal-bytes.ts"];
+
+/** Node parses these certificates at the start of every process, which can take longer than the rest of the start. */
+const withoutExtraCertificates = { env: { NODE_EXTRA_CA_CERTS: "" } };
+
 /** Loading the code again for each file would take about as long as the tests. A test must undo what it has replaced. */
-const sharedProcess = { isolate: false };
+const sharedProcess = { isolate: false, ...withoutExtraCertificates };
+
+/** Tests also wait for disks, timers and other processes, so one worker more than there are cores keeps the cores busy. */
+const maxWorkers = availableParallelism() + 1;
 
 /** A project that imports the packages' sources. */
 function fromSources(test: object, alias: Record<string, string> = {}) {
@@ -26,7 +43,7 @@ function fromSources(test: object, alias: Record<string, string> = {}) {
     plugins: [replacedSource],
     resolve: { conditions, alias },
     ssr: { resolve: { conditions, externalConditions: conditions } },
-    test: { ...patience, ...test },
+    test: { ...patience, setupFiles, ...test },
   };
 }
 
@@ -36,14 +53,14 @@ function fromBuild(test: object, alias: Record<string, string> = {}) {
   return {
     plugins: [builtCode],
     resolve: { alias },
-    test: { ...patience, globalSetup: "harness/vitest/built-code.ts", server, ...test },
+    test: { ...patience, setupFiles, globalSetup: "harness/vitest/built-code.ts", server, ...test },
   };
 }
 
 export default defineConfig({
   test: {
-    // By default one core is left to vitest itself, which is half of two.
-    maxWorkers: "100%",
+    // The tests of `long` and `foreign` hold bounds on real time, and so get a core each.
+    maxWorkers: process.env["npm_lifecycle_event"] === "test" ? maxWorkers : "100%",
     projects: [
       fromSources({
         name: "unit",
@@ -51,11 +68,11 @@ export default defineConfig({
         exclude: [mocking, slow, long],
         ...sharedProcess,
       }),
-      fromSources({ name: "mocking", include: [mocking] }),
+      fromSources({ name: "mocking", include: [mocking], ...withoutExtraCertificates }),
       fromBuild({ name: "slow", include: [slow], ...sharedProcess }),
       fromBuild({ name: "system", include: ["tests/**/*.test.ts"], exclude: [foreign, long], ...sharedProcess }),
-      fromBuild({ name: "etcd3", include: [etcd3Contracts] }, ourEtcd3),
-      fromBuild({ name: "long", include: [long] }),
+      fromBuild({ name: "etcd3", include: [etcd3Contracts], ...sharedProcess }, ourEtcd3),
+      fromBuild({ name: "long", include: [long, ...sampled], provide: { isFullCount: true } }),
       fromBuild({ name: "foreign", include: [foreign, contracts], env: { CONTRACT_SUBJECT: "go" } }, ourEtcd3),
     ],
   },

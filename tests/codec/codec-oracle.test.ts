@@ -14,7 +14,7 @@ import {
 import { FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 import { decodeForLog, type FieldDescriptor, isDecodeError, messageDescriptors, nestingDepthMax } from "@etcd-ts/api";
 import fc from "fast-check";
-import { beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, inject, it } from "vitest";
 import {
   codecOf,
   encodeAlone,
@@ -78,7 +78,7 @@ const unknownFields = [
   "83e209 0b 0801 0c 84e209",
   "85e209 01020304",
 ].map((text) => [...Buffer.from(text.replaceAll(" ", ""), "hex")]);
-const runs = { numRuns: 10, seed: 20261123 };
+const runs = { numRuns: inject("isFullCount") ? 10 : 4, seed: 20261123 };
 
 describe.each(typeNames)("%s", (typeName) => {
   const codec = codecOf(typeName);
@@ -158,7 +158,7 @@ describe.each(typeNames)("%s", (typeName) => {
           expect(codec.decode(theirs)).toEqual(ours);
         }
       }),
-      { ...runs, numRuns: 30 },
+      { ...runs, numRuns: 3 * runs.numRuns },
     );
   });
 

@@ -16,7 +16,7 @@ import { type EtcdClient, EtcdError } from "@etcd-ts/client";
 import { type EmbeddedEtcd, startEtcd } from "@etcd-ts/server";
 import { decodeLeaseRow } from "@etcd-ts/store";
 import { generateIdentity, identityToRecipient } from "age-encryption";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, inject, test, vi } from "vitest";
 import { peekHeader, writeChangesFile } from "../../packages/backup/src/changes-file.js";
 
 const schedule = { fullIntervalMs: 1e12, keptMs: 0 };
@@ -73,43 +73,47 @@ async function expectRestored(point, { id, revision }) {
 }
 
 // Each letter is a write and a backup: by follower `a` or `b`, or a manual one that is `i`ncremental or `f`ull.
-test.each([
+const sample = [{ steps: "aaiafaia" }, { steps: "aababfabaaba", mergedFiles: 3, isEncrypted: true, fullCount: 3 }];
+const others = [
   { steps: "aababaa" },
-  { steps: "aaiafaia" },
   { steps: "aaiababbaibafbaab", mergedFiles: 2 },
   { steps: "aababfababab", keptMs: 3000, fullCount: 1 },
-  { steps: "aababfabaaba", mergedFiles: 3, isEncrypted: true, fullCount: 3 },
-])("every revision and time is restored after %j", async ({ steps, isEncrypted, fullCount, ...options }) => {
-  const identity = await generateIdentity();
-  const identityFile = join(directory, "identity");
-  writeFileSync(identityFile, identity);
-  const keys = isEncrypted ? { recipients: [await identityToRecipient(identity)] } : {};
-  const read = (use) => Repository.use(directory, isEncrypted ? { identityFile } : {}, use);
-  const manual = (isFull) => () =>
-    Repository.use(directory, keys, (backups) => takeBackup(client, backups, { ...schedule, isFull }));
-  const writes = [];
-  await follow(keys, options, (a) =>
-    follow(keys, options, async (b) => {
-      for (const step of steps) {
-        writes.push(await write());
-        await { a, b, i: manual(false), f: manual(true) }[step]();
-        await read(async (backups) => expectRestored(await findRestorePoint(backups, undefined), writes.at(-1)));
+];
+const cases = inject("isFullCount") ? [...sample, ...others] : sample;
+test.each(cases)(
+  "every revision and time is restored after %j",
+  async ({ steps, isEncrypted, fullCount, ...options }) => {
+    const identity = await generateIdentity();
+    const identityFile = join(directory, "identity");
+    writeFileSync(identityFile, identity);
+    const keys = isEncrypted ? { recipients: [await identityToRecipient(identity)] } : {};
+    const read = (use) => Repository.use(directory, isEncrypted ? { identityFile } : {}, use);
+    const manual = (isFull) => () =>
+      Repository.use(directory, keys, (backups) => takeBackup(client, backups, { ...schedule, isFull }));
+    const writes = [];
+    await follow(keys, options, (a) =>
+      follow(keys, options, async (b) => {
+        for (const step of steps) {
+          writes.push(await write());
+          await { a, b, i: manual(false), f: manual(true) }[step]();
+          await read(async (backups) => expectRestored(await findRestorePoint(backups, undefined), writes.at(-1)));
+        }
+      }),
+    );
+    await read(async (backups) => {
+      for (const written of writes.slice(options.keptMs ? steps.indexOf("f") : 0)) {
+        await expectRestored(await findRestorePoint(backups, written.revision), written);
+        await expectRestored(await findRestorePoint(backups, undefined, { time: written.time }), written);
       }
-    }),
-  );
-  await read(async (backups) => {
-    for (const written of writes.slice(options.keptMs ? steps.indexOf("f") : 0)) {
-      await expectRestored(await findRestorePoint(backups, written.revision), written);
-      await expectRestored(await findRestorePoint(backups, undefined, { time: written.time }), written);
-    }
-    for (const reports of [await listBackups(backups), await verifyBackups(backups)]) {
-      expect(reports).toMatchObject([{ problems: [] }]);
-      expect(reports[0].gaps).toBeUndefined();
-      expect(reports[0].ranges).toHaveLength(fullCount ?? steps.split("f").length);
-      expect(reports[0].ranges.at(-1).lastRevision).toBe(steps.length + 1);
-    }
-  });
-});
+      for (const reports of [await listBackups(backups), await verifyBackups(backups)]) {
+        expect(reports).toMatchObject([{ problems: [] }]);
+        expect(reports[0].gaps).toBeUndefined();
+        expect(reports[0].ranges).toHaveLength(fullCount ?? steps.split("f").length);
+        expect(reports[0].ranges.at(-1).lastRevision).toBe(steps.length + 1);
+      }
+    });
+  },
+);
 
 test("an incremental backup is exact after one line of polled changes, and approximate after overlapping ones", async () => {
   await follow({}, {}, async (ship) => {

@@ -3,13 +3,16 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { nodeIo, runProgram } from "@etcd-ts/cli";
 import { startEtcd } from "@etcd-ts/server";
 import { createNodeEnv, damagePorts } from "@etcd-ts/server/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { runTool } from "../../harness/backups/subject.js";
 import { contentsOf, unpackData } from "../../harness/data-files/kept-data.js";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
+import { isInside } from "../../packages/utl/src/platform/paths.js";
+import { withScratch } from "../../packages/utl/src/platform/scratch.js";
+import { snapshotCommand } from "../../packages/utl/src/snapshot.js";
 
 const data = join(repository, "tests/e2e/kept-data");
 const snapshots = join(repository, "tests/e2e/kept-snapshots");
@@ -24,6 +27,14 @@ afterEach(() => rmSync(directory, { recursive: true }));
 async function contentsIn(dataDir: string): Promise<unknown> {
   const etcd = await startEtcd({ name: "kept", dataDir });
   return contentsOf(etcd.endpoints[0]).finally(() => etcd.close());
+}
+
+/** Runs `etcdutl snapshot` in this process, for the same reason. */
+async function runSnapshotCommand(words: readonly string[]): Promise<void> {
+  const env = { ...createNodeEnv({ logLevel: "error" }), ...damagePorts, withScratch, isInside };
+  const root = { name: "etcdutl", short: "", commands: [snapshotCommand(env)] };
+  const program = { root, execute: (run, invocation) => run(invocation) };
+  expect(await runProgram(program, words, { ...nodeIo(), out: () => {} })).toBe(0);
 }
 
 test.each(readdirSync(data))("data of %s", async (name) => {
@@ -65,7 +76,7 @@ test.each(readdirSync(snapshots))("snapshot and backups of %s", async (name) => 
     const restored = join(directory, "restored");
     const words = ["snapshot", "restore", join(directory, saved), `--data-dir=${restored}`, "--name=kept"];
     const cluster = ["--initial-cluster=kept=http://127.0.0.1:1", "--initial-advertise-peer-urls=http://127.0.0.1:1"];
-    await runTool("etcdutl", ...words, ...cluster);
+    await runSnapshotCommand([...words, ...cluster]);
     // It is another cluster's member now.
     expect(await contentsIn(restored)).toEqual({ ...contents, members: [expect.any(String)] });
     rmSync(restored, { recursive: true });

@@ -70,14 +70,9 @@ test("in memory: it serves, defragments, and touches no disk", async () => {
       expect(response.status).toBe(200);
       return (await response.json()) as Record<string, unknown>;
     };
-    while (
-      !(await fetch(`${url}/health`).then(
-        (response) => response.ok,
-        () => false,
-      ))
-    );
-    for (let i = 0; i < 300; i++) await post("/v3/kv/put", { key: btoa(`k${i % 10}`), value: btoa("v".repeat(2000)) });
-    await post("/v3/kv/compaction", { revision: 301, physical: true });
+    await expect.poll(async () => (await fetch(`${url}/health`)).ok).toBe(true);
+    for (let i = 0; i < 60; i++) await post("/v3/kv/put", { key: btoa(`k${i % 10}`), value: btoa("v".repeat(10_000)) });
+    await post("/v3/kv/compaction", { revision: 61, physical: true });
     const before = await post("/v3/maintenance/status", {});
     await post("/v3/maintenance/defragment", {});
     const after = await post("/v3/maintenance/status", {});
@@ -93,7 +88,9 @@ test("in memory: it serves, defragments, and touches no disk", async () => {
 test("defragmentation gives pages back while a writer and a reader go on, and nothing is lost", async () => {
   await withMember(async (member) => {
     const { process, client } = member;
-    for (let i = 0; i < 400; i++) await client.kv.put(`k${i % 20}`, `${i}-${randomBytes(7500).toString("base64")}`);
+    const put = (i: number) => client.kv.put(`k${i % 20}`, `${i}-${randomBytes(7500).toString("base64")}`);
+    for (let first = 0; first < 400; first += 20)
+      await Promise.all(Array.from({ length: 20 }, (_, i) => put(first + i)));
     const { header } = await client.kv.put("k", "");
     await client.kv.compact(header.revision, { physical: true });
     const before = { file: databaseFile(member), size: statSync(databaseFile(member)).size };

@@ -1,15 +1,14 @@
 /** Quotas, rate limits, `top` and what the audit log says of verdicts, on a member as a process with authentication on. */
 
-import { execFile } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { messageBytes, watch } from "@etcd-ts/api";
 import { compare, EtcdClient, op } from "@etcd-ts/client";
 import { GrpcChannel } from "@etcd-ts/grpc";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Member } from "../../harness/member.js";
+import { etcdctl } from "../../harness/programs/etcdctl.js";
 import { repository } from "../../harness/repository.js";
 
 const directory = mkdtempSync(join(tmpdir(), "etcd-quotas-"));
@@ -19,11 +18,12 @@ let member: Member;
 let root: EtcdClient;
 let alice: EtcdClient;
 
-const runCtl = (...args) => {
-  const common = [join(repository, "bin/etcdctl"), `--endpoints=${member.endpoint}`, "--user=root:pw"];
-  return promisify(execFile)(process.execPath, [...common, ...args]);
-};
-const ctl = async (...args) => (await runCtl(...args)).stdout;
+async function runCtl(...args) {
+  const outcome = await etcdctl(member.endpoint, ["--user=root:pw", ...args]);
+  expect(outcome.exit, outcome.error).toBe(0);
+  return outcome;
+}
+const ctl = async (...args) => (await runCtl(...args)).out;
 const audit = () =>
   readFileSync(auditFile, "utf8")
     .split("\n")
@@ -36,7 +36,8 @@ const firstOf = (watcher) => watcher[Symbol.asyncIterator]().next();
 beforeAll(async () => {
   const flags = [`--audit-log=${auditFile}`, "--bcrypt-cost=4"];
   member = await Member.start({ name: "quotas", command: ["node", join(repository, "bin/etcd")], flags });
-  const as = (username) => new EtcdClient({ endpoints: [member.endpoint], credentials: { username, password: "pw" } });
+  const as = (username) =>
+    new EtcdClient({ endpoints: [member.endpoint], credentials: { username, password: "pw" }, timeoutMs: 120_000 });
   await ctl("user", "add", "root:pw");
   root = as("root");
   await root.auth.userAdd("alice", "pw");
@@ -118,7 +119,7 @@ test("report-only refuses nothing, an invalid rule is ignored, and a stranger le
 });
 
 test("a rule for a user who does not exist is set, with a warning", async () => {
-  const warningFor = async (user) => (await runCtl("quota", "set", "typo", `--for-user=${user}`, "--leases=1")).stderr;
+  const warningFor = async (user) => (await runCtl("quota", "set", "typo", `--for-user=${user}`, "--leases=1")).error;
   expect(await warningFor("alice")).toBe("");
   expect(await warningFor("alise")).toContain('there is no user "alise"');
   expect(await quota("typo")).toBeDefined();

@@ -14,7 +14,7 @@ import {
   stm,
 } from "@etcd-ts/client";
 import { startEtcd } from "@etcd-ts/server";
-import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, inject, it, vi } from "vitest";
 
 let server;
 let other;
@@ -300,24 +300,24 @@ const returned = {
   "result of a commit": [() => other.commitWithRevision({}), asOfOld],
 };
 
+const sample = ["lock", "mutex", "entry", "lease", "page"];
+const testedObjects = Object.entries(returned).filter(([name]) => inject("isFullCount") || sample.includes(name));
+
 /** The table adds options of its own to some calls, which makes those a test of copies such as `{ ...lock }`. */
-it.each(Object.entries(returned))(
-  "no field of a returned %s is taken for another option",
-  async (_, [make, changed]) => {
-    using warn = vi.spyOn(process, "emitWarning");
-    const [results, expected] = [{}, {}];
-    for (const [name, [call, plain]] of Object.entries({ ...methods, ...operations, ...lowLevel })) {
-      const object = await reset(make);
-      expected[name] = changed[name] ?? plain;
-      results[name] = await (async () => call(object))().catch((error) =>
-        error instanceof TypeError && sent.length === 0 ? TypeError : error,
-      );
-      await object.release?.();
-    }
-    expect(warn).not.toHaveBeenCalled();
-    expect(results).toEqual(expected);
-  },
-);
+it.each(testedObjects)("no field of a returned %s is taken for another option", async (_, [make, changed]) => {
+  using warn = vi.spyOn(process, "emitWarning");
+  const [results, expected] = [{}, {}];
+  for (const [name, [call, plain]] of Object.entries({ ...methods, ...operations, ...lowLevel })) {
+    const object = await reset(make);
+    expected[name] = changed[name] ?? plain;
+    results[name] = await (async () => call(object))().catch((error) =>
+      error instanceof TypeError && sent.length === 0 ? TypeError : error,
+    );
+    await object.release?.();
+  }
+  expect(warn).not.toHaveBeenCalled();
+  expect(results).toEqual(expected);
+});
 
 // This comes after the returned objects, because it uses up warnings that are given only once.
 it.each(Object.entries({ ...methods, ...operations }))(

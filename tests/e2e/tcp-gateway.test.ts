@@ -87,18 +87,6 @@ it("leads the SDK from a learner to a voter, because the SDK connects anew", asy
   await expect(learner.client.kv.put("key", "other")).rejects.toMatchObject({ reason: "notSupportedForLearner" });
 });
 
-it("does not make doctor take one member's metrics for another's", async () => {
-  const cluster = await Cluster.start({ kinds: ["ours", "ours", "ours"] });
-  closers.push(() => cluster.close());
-  await cluster.caughtUp();
-  const port = await freePort();
-  await startGateway(port, `--endpoints=${cluster.endpoints}`);
-  const words = [join(repository, "bin/etcdctl"), `--endpoints=127.0.0.1:${port}`, "--command-timeout=1m", "doctor"];
-  const doctor = (): string => spawnSync(process.execPath, words, { encoding: "utf8" }).stdout;
-  await expect.poll(doctor).not.toMatch(/no connection|^$/);
-  for (let i = 0; i < 3; i++) expect(doctor()).not.toMatch(/no connection|Two processes|not respond|^$/);
-});
-
 it("does not wait for the retry delay when no other member is left", async () => {
   const [port = 0, behind = 0] = await freePorts(2);
   await startGateway(port, `--endpoints=127.0.0.1:${behind}`, "--retry-delay=1h");

@@ -60,7 +60,9 @@ async function startLoad(members: readonly Program[]) {
   };
 }
 
-test("the leader ends in the zone after restarts under load, and stays away after move-leader", { timeout: hangMs }, async () => {
+test("the leader ends in the zone after restarts under load, and stays away after move-leader", {
+  timeout: hangMs,
+}, async () => {
   const [a, b, far] = await Promise.all([
     Program.place("ours", "a"),
     Program.place("ours", "b"),

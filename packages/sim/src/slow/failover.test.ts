@@ -1,11 +1,13 @@
 /** Early elections: when they happen, when they must not, and what they mean for leases. */
 
 import { kv, lease, maintenance } from "@etcd-ts/api";
-import { describe, expect, test } from "vitest";
+import { describe, expect, inject, test } from "vitest";
 import type { Node } from "../cluster.js";
 import type { Overrides } from "../options.js";
 import { electionMs, heartbeatMs, Scenario } from "../testing/scenario.js";
 import { bytesOf } from "../text.js";
+
+const seeds = inject("isFullCount") ? [1, 2, 3] : [1];
 
 const forGood = { losesPower: false, downMs: 1e9 };
 
@@ -35,7 +37,7 @@ async function started(seed: number, overrides: Overrides = {}) {
   return { scenario, nodes, fabric, leader, followers, terms, reject, successor };
 }
 
-describe.each([1, 2, 3])("the leader's process dies, seed %i", (seed) => {
+describe.each(seeds)("the leader's process dies, seed %i", (seed) => {
   test.each([3, 5] as const)(
     "writes that reach the followers of %i members during the gap complete",
     async (members) => {
@@ -76,7 +78,7 @@ describe.each([1, 2, 3])("the leader's process dies, seed %i", (seed) => {
   });
 });
 
-describe.each([1, 2, 3])("a healthy leader stays, seed %i", (seed) => {
+describe.each(seeds)("a healthy leader stays, seed %i", (seed) => {
   type Started = Awaited<ReturnType<typeof started>>;
   /** Restarts the proxies in front of the nodes' peer ports; the first comes back last. */
   const restartProxies = async ({ scenario, fabric, nodes }: Started, proxied: readonly Node[], downMs: number) => {
@@ -138,7 +140,7 @@ describe.each([1, 2, 3])("a healthy leader stays, seed %i", (seed) => {
   });
 });
 
-describe.each([1, 2, 3])("the leader is alive behind a rejecting firewall, seed %i", (seed) => {
+describe.each(seeds)("the leader is alive behind a rejecting firewall, seed %i", (seed) => {
   const ttl = 3;
 
   test.each([false, true])("a lease outlasts its last renewal; leadership moves again: %s", async (movesAgain) => {
@@ -174,58 +176,52 @@ describe.each([1, 2, 3])("the leader is alive behind a rejecting firewall, seed 
   });
 });
 
-test.each([1, 2, 3])(
-  "a write that a follower forwards late is passed on by the resigned leader, seed %i",
-  async (seed) => {
-    const { scenario, fabric, leader, followers } = await started(seed, { members: 5 });
-    for (const follower of followers) expect(await scenario.put(follower)).toMatchObject({ kind: "ok" });
-    const outcomes: string[] = [];
-    leader.running?.incarnation.schedule(0, () => {
-      void leader.member?.resign().then(() => scenario.cluster.crash(leader, forGood));
-    });
-    const late = followers.at(-1) as Node;
-    fabric.cut(late.machine.host, leader.machine.host);
-    scenario.begin(late, kv.put, { key: bytesOf("late") }, ({ kind }) => outcomes.push(kind));
-    await scenario.run(electionMs / 3);
-    expect(scenario.cluster.leader).not.toBe(leader);
-    fabric.heal();
-    await scenario.until("the write ends", 2 * electionMs, () => outcomes.length > 0);
-    expect(outcomes).toEqual(["ok"]);
-  },
-);
+test.each(seeds)("a write that a follower forwards late is passed on by the resigned leader, seed %i", async (seed) => {
+  const { scenario, fabric, leader, followers } = await started(seed, { members: 5 });
+  for (const follower of followers) expect(await scenario.put(follower)).toMatchObject({ kind: "ok" });
+  const outcomes: string[] = [];
+  leader.running?.incarnation.schedule(0, () => {
+    void leader.member?.resign().then(() => scenario.cluster.crash(leader, forGood));
+  });
+  const late = followers.at(-1) as Node;
+  fabric.cut(late.machine.host, leader.machine.host);
+  scenario.begin(late, kv.put, { key: bytesOf("late") }, ({ kind }) => outcomes.push(kind));
+  await scenario.run(electionMs / 3);
+  expect(scenario.cluster.leader).not.toBe(leader);
+  fabric.heal();
+  await scenario.until("the write ends", 2 * electionMs, () => outcomes.length > 0);
+  expect(outcomes).toEqual(["ok"]);
+});
 
-test.each([1, 2, 3])(
-  "no write or read fails or is repeated while the leader resigns and stops, seed %i",
-  async (seed) => {
-    const { scenario, nodes, leader, followers } = await started(seed);
-    const key = bytesOf("k");
-    const outcomes: string[] = [];
-    let calls = 0;
-    let drained = 0;
-    let hasResigned = false;
-    leader.running?.incarnation.schedule(10, () => {
-      void leader.member?.resign().then(() => {
-        hasResigned = true;
-      });
+test.each(seeds)("no write or read fails or is repeated while the leader resigns and stops, seed %i", async (seed) => {
+  const { scenario, nodes, leader, followers } = await started(seed);
+  const key = bytesOf("k");
+  const outcomes: string[] = [];
+  let calls = 0;
+  let drained = 0;
+  let hasResigned = false;
+  leader.running?.incarnation.schedule(10, () => {
+    void leader.member?.resign().then(() => {
+      hasResigned = true;
     });
-    for (let ms = 0; ms < 50; ms++) {
-      for (const node of nodes) {
-        const record = ({ kind }: { kind: string }): void => {
-          outcomes.push(kind);
-          if (node === leader) drained++;
-        };
-        scenario.begin(node, kv.put, { key }, record);
-        scenario.begin(node, kv.range, { key }, record);
-        calls += 2;
-      }
-      await scenario.run(1);
+  });
+  for (let ms = 0; ms < 50; ms++) {
+    for (const node of nodes) {
+      const record = ({ kind }: { kind: string }): void => {
+        outcomes.push(kind);
+        if (node === leader) drained++;
+      };
+      scenario.begin(node, kv.put, { key }, record);
+      scenario.begin(node, kv.range, { key }, record);
+      calls += 2;
     }
-    await scenario.until("it has resigned and drained", electionMs, () => hasResigned && drained === calls / 3);
-    expect(scenario.cluster.leader).not.toBe(leader);
-    scenario.cluster.crash(leader, forGood);
-    await scenario.until("all calls end", electionMs, () => outcomes.length === calls);
-    expect(new Set(outcomes)).toEqual(new Set(["ok"]));
-    const stored = await scenario.call(followers[0], kv.range, { key });
-    expect(stored).toMatchObject({ response: { kvs: [{ version: calls / 2 }] } });
-  },
-);
+    await scenario.run(1);
+  }
+  await scenario.until("it has resigned and drained", electionMs, () => hasResigned && drained === calls / 3);
+  expect(scenario.cluster.leader).not.toBe(leader);
+  scenario.cluster.crash(leader, forGood);
+  await scenario.until("all calls end", electionMs, () => outcomes.length === calls);
+  expect(new Set(outcomes)).toEqual(new Set(["ok"]));
+  const stored = await scenario.call(followers[0], kv.range, { key });
+  expect(stored).toMatchObject({ response: { kvs: [{ version: calls / 2 }] } });
+});

@@ -1,7 +1,7 @@
 /** The messages that three members exchange for a call (docs/internals/peer-messages.md), and what saving them may delay. */
 
 import { kv, watch } from "@etcd-ts/api";
-import { describe, expect, test } from "vitest";
+import { describe, expect, inject, test } from "vitest";
 import type { Node } from "../cluster.js";
 import { quietDisk } from "../sim-disk.js";
 import { quietNetwork } from "../sim-network.js";
@@ -64,7 +64,7 @@ async function lagMs(scenario: Scenario, leader: Node, follower: Node, between =
   return (await appliedAt(follower)) - atLeader;
 }
 
-describe.each([1, 2, 3])("seed %i", (seed) => {
+describe.each(inject("isFullCount") ? [1, 2, 3] : [1])("seed %i", (seed) => {
   test("a put takes at most 7 writes to peers, and a linearizable get at most 3", async () => {
     const { scenario, nodes, followers } = await start(seed);
     scenario.open(followers[0], watch.watch, watchRequest);

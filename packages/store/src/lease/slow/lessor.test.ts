@@ -1,5 +1,5 @@
 import fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { describe, expect, inject, it } from "vitest";
 import { Budget, runToEnd } from "../../budget.js";
 import { MemoryBackend } from "../../memory-backend.js";
 import { Lessor } from "../lessor.js";
@@ -343,7 +343,8 @@ function sorted<T extends { id: bigint }>(list: readonly T[]): T[] {
 }
 
 describe("the lessor behaves as a sorted list of leases", () => {
-  it("in 120 000 random commands", () => {
+  it("in random commands", () => {
+    const numRuns = inject("isFullCount") ? 1000 : 200;
     let commands = 0;
     fc.assert(
       fc.property(
@@ -358,8 +359,8 @@ describe("the lessor behaves as a sorted list of leases", () => {
           commands += steps.length;
         },
       ),
-      { seed: 1, numRuns: 1000 },
+      { seed: 1, numRuns },
     );
-    expect(commands).toBeGreaterThan(100_000);
+    expect(commands).toBeGreaterThan(100 * numRuns);
   });
 });
