@@ -7,17 +7,10 @@ import { replacedSource } from "./harness/vitest/replaced-source.js";
 const mocking = "packages/*/src/**/mocking/**/*.test.ts";
 const slow = "packages/*/src/**/slow/**/*.test.ts";
 const long = "{packages/*/src,tests}/**/long/**/*.test.ts";
+const sampled = "{packages/*/src,tests}/**/sampled/*.test.ts";
 const foreign = "tests/{interop,console,robustness}/**/*.test.ts";
 const contracts = "tests/contract/**/*.test.ts";
 const etcd3Contracts = "tests/contract/etcd3/**/*.test.ts";
-
-/** `npm test` runs a sample of the cases in these files. `long` runs all cases, because it provides `isFullCount`. */
-const sampled = [
-  "packages/sim/src/slow/{failover,peer-messages}.test.ts",
-  "packages/store/src/{lease,mvcc}/slow/*.test.ts",
-  "tests/codec/codec-oracle.test.ts",
-  "tests/e2e/{backup-polled,manual,sdk-options}.test.ts",
-];
 
 const ourEtcd3 = { etcd3: "@etcd-ts/client/compat/etcd3" };
 
@@ -72,7 +65,7 @@ export default defineConfig({
       fromBuild({ name: "slow", include: [slow], ...sharedProcess }),
       fromBuild({ name: "system", include: ["tests/**/*.test.ts"], exclude: [foreign, long], ...sharedProcess }),
       fromBuild({ name: "etcd3", include: [etcd3Contracts], ...sharedProcess }, ourEtcd3),
-      fromBuild({ name: "long", include: [long, ...sampled], provide: { isFullCount: true } }),
+      fromBuild({ name: "long", include: [long, sampled], provide: { isFullCount: true } }),
       fromBuild({ name: "foreign", include: [foreign, contracts], env: { CONTRACT_SUBJECT: "go" } }, ourEtcd3),
     ],
   },

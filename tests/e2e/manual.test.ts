@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { nodeIo, run } from "@etcd-ts/ctl";
-import { expect, inject, test } from "vitest";
+import { expect, test } from "vitest";
 import { repository } from "../../harness/repository.js";
 
 const pages = [
@@ -80,10 +80,7 @@ function section(title: string, texts: string[]): string {
   return `## ${title}\n\n\`\`\`text\n${texts.join("\n\n")}\n\`\`\`\n`;
 }
 
-// Each of etcdutl's commands takes a process.
-const programs = inject("isFullCount") ? ["etcdctl", "etcdutl"] : ["etcdctl"];
-
-test.each(programs)("docs/reference/%s.md is the program's help", async (program) => {
+test.each(["etcdctl", "etcdutl"])("docs/reference/%s.md is the program's help", async (program) => {
   const text = await help(program, ["--help"]);
   const options = program === "etcdctl" ? await help(program, ["options"]) : text;
   const sections = commandsIn(text).map(async ([name, summary]) =>

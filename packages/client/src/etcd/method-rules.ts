@@ -1,6 +1,6 @@
 /**
  * The options of a keyspace's methods and of `commit`. A method refuses another method's option only where ignoring it would
- * give a wrong result, because programs pass one object to several methods. tests/e2e/sdk-options.test.ts has the table.
+ * give a wrong result, because programs pass one object to several methods. tests/e2e/sampled/sdk-options.test.ts has the table.
  */
 
 import { ignored, otherConditionRules, otherExpiryNames, otherTtlRules } from "../ignored-options.js";

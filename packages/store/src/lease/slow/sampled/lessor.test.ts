@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import { describe, expect, inject, it } from "vitest";
-import { Budget, runToEnd } from "../../budget.js";
-import { MemoryBackend } from "../../memory-backend.js";
-import { Lessor } from "../lessor.js";
+import { Budget, runToEnd } from "../../../budget.js";
+import { MemoryBackend } from "../../../memory-backend.js";
+import { Lessor } from "../../lessor.js";
 
 function listOf(lessor: Lessor): bigint[] {
   return runToEnd(lessor.listTask(new Budget(Number.POSITIVE_INFINITY)));

@@ -17,7 +17,7 @@ import { type EmbeddedEtcd, startEtcd } from "@etcd-ts/server";
 import { decodeLeaseRow } from "@etcd-ts/store";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { afterEach, beforeEach, expect, inject, test, vi } from "vitest";
-import { peekHeader, writeChangesFile } from "../../packages/backup/src/changes-file.js";
+import { peekHeader, writeChangesFile } from "../../../packages/backup/src/changes-file.js";
 
 const schedule = { fullIntervalMs: 1e12, keptMs: 0 };
 const polledParts = ["leases", "alarms", "compaction"];

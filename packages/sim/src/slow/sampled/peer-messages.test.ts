@@ -2,11 +2,11 @@
 
 import { kv, watch } from "@etcd-ts/api";
 import { describe, expect, inject, test } from "vitest";
-import type { Node } from "../cluster.js";
-import { quietDisk } from "../sim-disk.js";
-import { quietNetwork } from "../sim-network.js";
-import { heartbeatMs, Scenario } from "../testing/scenario.js";
-import { bytesOf } from "../text.js";
+import type { Node } from "../../cluster.js";
+import { quietDisk } from "../../sim-disk.js";
+import { quietNetwork } from "../../sim-network.js";
+import { heartbeatMs, Scenario } from "../../testing/scenario.js";
+import { bytesOf } from "../../text.js";
 
 const key = bytesOf("k");
 const heldMsMax = 10;

@@ -22,8 +22,8 @@ import {
   randomMessage,
   SeededRandom,
   typeNames,
-} from "../../harness/fuzz/random-messages.js";
-import { compileProtos } from "../../scripts/generate.js";
+} from "../../../harness/fuzz/random-messages.js";
+import { compileProtos } from "../../../scripts/generate.js";
 
 let registry: FileRegistry;
 

@@ -2,10 +2,10 @@
 
 import { kv, lease, maintenance } from "@etcd-ts/api";
 import { describe, expect, inject, test } from "vitest";
-import type { Node } from "../cluster.js";
-import type { Overrides } from "../options.js";
-import { electionMs, heartbeatMs, Scenario } from "../testing/scenario.js";
-import { bytesOf } from "../text.js";
+import type { Node } from "../../cluster.js";
+import type { Overrides } from "../../options.js";
+import { electionMs, heartbeatMs, Scenario } from "../../testing/scenario.js";
+import { bytesOf } from "../../text.js";
 
 const seeds = inject("isFullCount") ? [1, 2, 3] : [1];
 

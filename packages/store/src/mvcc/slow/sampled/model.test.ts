@@ -1,7 +1,7 @@
 /** The store against a naive model: random requests, with few keys and with many. */
 
 import { expect, inject, test } from "vitest";
-import { compareWithModel } from "../../testing/compare-with-model.js";
+import { compareWithModel } from "../../../testing/compare-with-model.js";
 
 const fewKeys = ["a", "a\0", "aa", "ab", "b", "k1", "k10", "k2", "z", "\x01", "\x80", "\xff\xff"];
 const manyKeys = Array.from({ length: 60 }, (_, at) => `key-${at * 7}`);
