@@ -209,6 +209,41 @@ test("a follower that receives a backlog in one turn applies its beginning befor
   expect(steps.slice(0, firstApplied)).toEqual(["writes", "acknowledged 3"]);
 });
 
+const largeData = new Uint8Array(writeBytesMax / 4);
+const largeEntries = [{ type: EntryType.normal, term: 0, index: 0, data: largeData }];
+
+test.each([
+  ["its own", (loop: RaftLoop, key: number) => loop.propose({ ...proposal(key), data: largeData })],
+  [
+    "forwarded",
+    (loop: RaftLoop) => loop.step(createMessage({ type: MessageType.prop, from: 2n, to: 1n, entries: largeEntries })),
+  ],
+])("a leader applies the beginning of a burst of %s proposals before it writes the rest", async (_, propose) => {
+  const { loop, turn, steps, writes } = follower();
+  const settle = async (): Promise<void> => {
+    turn();
+    await new Promise((resolve) => setImmediate(resolve));
+  };
+  const respond = (type: MessageType, index = 0): void =>
+    loop.step(createMessage({ type, from: 2n, to: 1n, term: 1, index }));
+  loop.campaign();
+  for (const type of [MessageType.preVoteResp, MessageType.voteResp]) {
+    await settle();
+    respond(type);
+  }
+  await settle();
+  await settle();
+  expect(loop.isLeader).toBe(true);
+  writes.length = 0;
+  for (let key = 0; key < 16; key++) propose(loop, key);
+  turn();
+  respond(MessageType.appResp, 18);
+  const hasApplied = (): boolean => steps.some((step) => /^applied .*3/.test(step));
+  for (let i = 0; i < 20 && !hasApplied(); i++) await settle();
+  expect(hasApplied()).toBe(true);
+  expect(writes.reduce((sum, size) => sum + size, 0)).toBeLessThanOrEqual(2 * writeBytesMax);
+});
+
 test("what comes in during a write becomes writes of limited size, and is acknowledged when all of them are done", async () => {
   const { loop, turn, heartbeat, steps, writes } = follower();
   heartbeat();

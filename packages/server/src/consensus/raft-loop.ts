@@ -143,10 +143,10 @@ export interface PendingProposal {
 /** A read that the chosen quorum has not confirmed after this long is sent to all voters. */
 const askAllAfterMs = 5;
 /**
- * A follower iterates at once when it has received this much. The entries of one iteration are applied only after all of
- * them are written, and until then the WAL cannot be purged. A follower that catches up could otherwise fill its disk.
+ * Raft's output is taken at once when it has been given this much. The entries of one Ready are applied only after all of
+ * them are written, and until then the WAL cannot be purged. A backlog or a burst of proposals could otherwise fill the disk.
  */
-const receivedBytesMax = writeBytesMax / 2;
+const readyBytesMax = writeBytesMax / 2;
 
 export class RaftLoop {
   readonly #raft: RawNode;
@@ -178,7 +178,7 @@ export class RaftLoop {
   readonly #place = new WritePlace();
   /** The reads whose round began in this iteration. */
   #reads = 0;
-  /** Of the entries that a leader has sent since the last iteration. */
+  /** Of the entries that other members have sent since the last iteration. */
   #receivedBytes = 0;
   /** Whether other members wait for this one. */
   hasPeers = true;
@@ -253,7 +253,15 @@ export class RaftLoop {
     this.#raft.hastenElection();
   }
 
+  /** Takes a message of another member. It may run an iteration, so the loop's own messages use `#step`. */
   step(message: Message): void {
+    this.#step(message);
+    if (message.type !== MessageType.app && message.type !== MessageType.prop) return;
+    for (const entry of message.entries) this.#receivedBytes += writtenBytes(entry);
+    if (this.#receivedBytes >= readyBytesMax) this.#iterate();
+  }
+
+  #step(message: Message): void {
     if (this.#stopped) return;
     const isRequest = message.type === MessageType.prop || message.type === MessageType.readIndex;
     if (isRequest && this.isSuspended) return;
@@ -263,10 +271,7 @@ export class RaftLoop {
     const refusal = this.#raft.step(message);
     if (message.type === MessageType.appResp && refusal === undefined) this.#acknowledged(message, committed);
     if (refusal !== undefined && isFatalRefusal(refusal)) this.#fail(new LogLostError(refusal.message));
-    if (message.type === MessageType.app)
-      for (const entry of message.entries) this.#receivedBytes += writtenBytes(entry);
-    if (this.#receivedBytes >= receivedBytesMax) this.#iterate();
-    else this.#pokeIfNeeded();
+    this.#pokeIfNeeded();
   }
 
   #acknowledged(response: Message, committedBefore: number): void {
@@ -338,7 +343,7 @@ export class RaftLoop {
   transferLeader(to: NodeId): void {
     this.#pacing.release();
     // Earlier proposals, such as the revocation of an expired lease, are this leader's decisions, so they go first.
-    this.#flushProposals();
+    this.#flushProposals(Number.POSITIVE_INFINITY);
     this.#raft.transferLeader(to);
     this.#isTransferring = true;
     this.poke();
@@ -387,10 +392,9 @@ export class RaftLoop {
     try {
       this.#reads = this.#events.beforeIteration();
       this.#hasNewProposals = false;
-      this.#flushProposals();
-      do {
-        while (this.#raft.hasReady()) this.#handle(this.#raft.ready());
-      } while (this.#noteCommit() || this.#writeInLoop() || this.#applyNext());
+      while (this.#flushProposals(readyBytesMax)) this.#handleOutput();
+      do this.#handleOutput();
+      while (this.#noteCommit() || this.#writeInLoop() || this.#applyNext());
       // The loop above has also processed whatever Raft was given during this iteration.
       this.#isIterationPending = false;
       if (this.#hasNewProposals || this.#events.wantsIteration()) this.poke();
@@ -416,15 +420,17 @@ export class RaftLoop {
     }
   }
 
-  #flushProposals(): void {
+  /** Returns true if it has stopped after `bytesMax`, and more proposals wait. */
+  #flushProposals(bytesMax: number): boolean {
     if (this.isSuspended) {
       for (const { key } of this.#proposals.splice(0)) this.#events.proposalDropped(key, "no leader");
     }
     if (!this.#forwarded.isEmpty && this.#takesProposals) {
-      for (const message of this.#forwarded.take(this.#clock.now())) this.step(message);
+      for (const message of this.#forwarded.take(this.#clock.now())) this.#step(message);
     }
-    if (this.#proposals.length === 0 || !this.#takesProposals) return;
-    while (this.#proposals.length > 0) {
+    if (this.#proposals.length === 0 || !this.#takesProposals) return false;
+    let flushedBytes = 0;
+    while (this.#proposals.length > 0 && flushedBytes < bytesMax) {
       let count = 0;
       let bytes = 0;
       for (const proposal of this.#proposals) {
@@ -433,7 +439,9 @@ export class RaftLoop {
         count++;
       }
       this.#handOver(this.#proposals.splice(0, count));
+      flushedBytes += bytes;
     }
+    return this.#proposals.length > 0;
   }
 
   #handOver(batch: readonly PendingProposal[]): void {
@@ -453,6 +461,10 @@ export class RaftLoop {
   /** Reads Raft's current state, because a tick or a message may have deposed the leader since the last Ready. */
   get #takesProposals(): boolean {
     return this.#raft.lead !== none && !this.isTransferring && this.#events.holdsProposals?.() !== true;
+  }
+
+  #handleOutput(): void {
+    while (this.#raft.hasReady()) this.#handle(this.#raft.ready());
   }
 
   #handle(ready: Ready): void {
@@ -533,7 +545,7 @@ export class RaftLoop {
     for (const response of responses) if (response.to !== self) toPeers.push(this.#withSign(response));
     // Send to peers first, because a leader is waiting for these responses.
     if (toPeers.length > 0) this.#events.send(coalesce(toPeers));
-    for (const response of responses) if (response.to === self) this.step(response);
+    for (const response of responses) if (response.to === self) this.#step(response);
   }
 
   /** Leaves a new commit index to the WAL's next write. Returns true if nothing else had to be written. */
