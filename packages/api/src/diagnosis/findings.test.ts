@@ -324,5 +324,9 @@ test("each step whose command needs MEMBER_URL says what to set it to, and no ot
     );
   const unknown = members.map((member) => ({ ...member, clientUrls: [] }));
   expect(mentions(stateOf(unknown))).toEqual(["true true", "true true", "false false"]);
+  const state = stateOf(unknown);
+  const context = { state, words: diagnosisWords, revision: 1, isAuthEnabled: false };
+  const [first] = remedyFor(findingsIn(state, undefined)[0], context);
+  expect(first.text).toMatch(/loses nothing\. Set MEMBER_URL .*2379\. To check them:$/);
   expect(mentions(stateOf(members))).toEqual(["false false", "false false", "false false"]);
 });

@@ -51,8 +51,14 @@ const memberUrl = variable("MEMBER_URL").slice(1, -1);
 export function remedyFor(finding: Finding, context: RemedyContext): readonly Step[] {
   return stepsFor(finding, context).map(({ text, commands }) => {
     const needsUrl = commands.some((command) => command.includes(memberUrl));
-    return { text: needsUrl ? `${text} ${context.words.setMemberUrl}` : text, commands };
+    return { text: needsUrl ? withSentence(text, context.words.setMemberUrl) : text, commands };
   });
+}
+
+/** A last sentence that ends with a colon leads to the commands, and so stays last. */
+function withSentence(text: string, sentence: string): string {
+  const [lead = ""] = /[^.。]*[:：]$/.exec(text) ?? [];
+  return [text.slice(0, text.length - lead.length), sentence, lead.trimStart()].join(" ").trim();
 }
 
 function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {

@@ -55,7 +55,7 @@ export const diagnosisWords = {
   recoverFromReplica: (member: string): string =>
     `Only if all voters are lost for good: keep the replica ${member} running, save its snapshot, and restore a new cluster from that (docs/operations/zones.md). Writes that had not reached it are lost.`,
   salvageReplica: (member: string): string =>
-    `Only if all voters are lost for good: stop the replica ${member}, make a snapshot from its data directory, and restore a new cluster from that (docs/operations/zones.md). Writes that had not reached it are lost. "snapshot save" does not work, because nobody can sign in without a quorum. On its host, with DATA_DIR set if the command has it:`,
+    `Only if all voters are lost for good: stop the replica ${member}, make a snapshot from its data directory, and restore a new cluster from that (docs/operations/zones.md). Writes that had not reached it are lost. "snapshot save" does not work, because nobody can sign in without a quorum. On its host:`,
   foundBackupLagging: (member: string, seconds: number): string =>
     `The continuous backup of ${member} is ${seconds} s behind, and may not be restorable. Check its log and the backup store.`,
   foundBackupNotCurrent: (member: string, history: string): string =>

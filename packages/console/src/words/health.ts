@@ -197,7 +197,7 @@ export const healthWords = {
   salvageReplica: both(
     english.salvageReplica,
     (member) =>
-      `仅当所有投票成员都已永久丢失：停止副本 ${member}，从其数据目录生成快照，并用该快照恢复出新的集群（docs/operations/zones.md）。尚未到达该副本的写入会丢失。没有多数派时无法登录，因此 "snapshot save" 不可用。请在其主机上执行；如果命令中有 DATA_DIR，请先设置它：`,
+      `仅当所有投票成员都已永久丢失：停止副本 ${member}，从其数据目录生成快照，并用该快照恢复出新的集群（docs/operations/zones.md）。尚未到达该副本的写入会丢失。没有多数派时无法登录，因此 "snapshot save" 不可用。请在其主机上执行：`,
   ),
   replicaLag: both(
     (time: string) => `lag ${time}`,
