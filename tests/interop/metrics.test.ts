@@ -64,7 +64,8 @@ async function load(url: string): Promise<void> {
   await kv.txn({ compare: [compare.value("key-1", "=", "old")], failure: [op.get("a"), op.get("b")] });
   await kv.delete("key-1");
   await kv.delete("key-", { prefix: true, prevKv: true });
-  const { id } = await lease.grant(60);
+  // The size of the requests depends on that of the id.
+  const { id } = await lease.grant(60, { id: 77n });
   await kv.put("leased-1", "", { lease: id });
   await kv.put("leased-2", "", { lease: id });
   await lease.revoke(id);

@@ -29,7 +29,7 @@ test("a salvaged snapshot has its keys, leases and users in Go etcd", async () =
   flipBitIn(process.dataDirectory, large);
   const file = `${output}/salvaged.db`;
   expect(etcdutl("salvage", file, "--data-dir", process.dataDirectory).status).toBe(0);
-  expect(runTool([go("etcdutl"), "snapshot", "status", file]).output).toContain(", 1000000004, ");
+  expect(runTool([go("etcdutl"), "snapshot", "status", file]).output).toContain(", 1000000003, ");
 
   const directory = ["--data-dir", `${output}/restored`];
   expect(runTool([go("etcdutl"), "snapshot", "restore", file, ...directory]).status).toBe(0);
@@ -38,8 +38,10 @@ test("a salvaged snapshot has its keys, leases and users in Go etcd", async () =
   const etcdctl = (...args: string[]) => runTool([go("etcdctl"), "--endpoints", restored.endpoint, ...args]).output;
   expect(etcdctl("get", "leased")).toContain("user name is empty");
   const asRoot = (...args: string[]) => etcdctl("--user=root:secret", ...args);
-  expect(asRoot("get", "", "--prefix")).toBe("leased\nv\n");
+  expect(asRoot("get", "leased")).toBe("leased\nv\n");
+  // The damaged row has come back from the WAL.
+  expect(asRoot("get", "large", "-w", "json")).toContain(large.toString("base64"));
   expect(asRoot("lease", "timetolive", "4d", "--keys")).toContain("[leased]");
-  expect(asRoot("put", "new", "v", "-w", "json")).toContain('"revision":1000000005');
+  expect(asRoot("put", "new", "v", "-w", "json")).toContain('"revision":1000000004');
   expect(asRoot("get", "leased", "--rev=2")).toContain("compacted");
 });
