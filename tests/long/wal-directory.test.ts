@@ -46,7 +46,7 @@ test.each([
   const url = `http://127.0.0.1:${peerPort}`;
   const cluster = ["--name=a", `--initial-cluster=a=${url}`, `--initial-advertise-peer-urls=${url}`];
   const restore = () => snapshot("restore", `${root}/saved.db`, `--data-dir=${root}/restored`, ...cluster);
-  expect(restore()).toEqual({ status: 1, output: expect.stringContaining("exists and is not empty") });
+  expect(restore()).toEqual({ status: 1, output: expect.stringMatching(/wal-dir ".*" exists$/m) });
   for (const name of readdirSync(`${root}/device`)) if (name.endsWith(".wal")) rmSync(`${root}/device/${name}`);
   expect(restore()).toMatchObject({ status: 0 });
   expect(await versionAfterPut(`${root}/restored`)).toBe(3);

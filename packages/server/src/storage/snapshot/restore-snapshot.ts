@@ -89,7 +89,7 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
     throw new BootstrapError(`data-dir ${JSON.stringify(dataDir)} not empty or could not be read`);
   }
   if (options.walDir !== undefined && !(await isFreeForLog(disk, options.walDir))) {
-    throw new BootstrapError(`wal-dir ${JSON.stringify(options.walDir)} exists and is not empty`);
+    throw new BootstrapError(`wal-dir ${JSON.stringify(options.walDir)} exists`);
   }
   const source = await openSource(env, options, cluster);
   const { bumpRevision = options.bumpRevision } = source;
