@@ -1,6 +1,6 @@
 /**
  * Damage to the stored rows of a member, below its checksums and whatever their layout. One member is damaged at a
- * time, and only while it has another voter: the cluster must then repair it without an operator.
+ * time, and only while another voter has started: the cluster must then repair it without an operator.
  */
 
 import { emptyBytes } from "@etcd-ts/api";
@@ -22,7 +22,7 @@ const scrubMs = 2000;
 /** Damages `drawn`, or the member that is damaged already. Returns what was done, in words. */
 export function injectDamage(cluster: Cluster, drawn: Node, downMs: number, random: SimRandom): string {
   const node = cluster.nodes.find((one) => !one.removed && isDamaged(one)) ?? drawn;
-  const voters = Math.min(...cluster.serving.map((one) => one.member?.membership.voters().length ?? 0));
+  const voters = Math.min(...cluster.serving.map((one) => one.member?.membership.startedVoterCount() ?? 0));
   return voters < 2 ? "no damage" : damageMember(cluster, node, downMs, random);
 }
 
