@@ -2,10 +2,10 @@
 
 import { DiskError } from "@etcd-ts/server/internal";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { databasesOf, scrub } from "./damage.js";
-import { SimDisk } from "./sim-disk.js";
-import { SimNetworkFabric } from "./sim-network.js";
-import { scriptedCluster } from "./testing/scripted-cluster.js";
+import { databasesOf, scrub } from "../damage.js";
+import { SimDisk } from "../sim-disk.js";
+import { SimNetworkFabric } from "../sim-network.js";
+import { scriptedCluster } from "../testing/scripted-cluster.js";
 
 afterEach(() => vi.restoreAllMocks());
 

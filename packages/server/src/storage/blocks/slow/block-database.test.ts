@@ -1,13 +1,13 @@
 import { randomBytes } from "node:crypto";
 import { bytesFromLatin1, crc32c, emptyBytes, latin1FromBytes } from "@etcd-ts/api";
 import { expect, test } from "vitest";
-import { type PinnedDatabase, tableNames } from "../../database.js";
-import { nodeClock } from "../../platform/clock.js";
-import { nodeDigest } from "../../platform/encoding/digest.js";
-import { BufferedBackend } from "../backend/buffered-backend.js";
-import { LiveDatabase } from "../backend/live-database.js";
-import { TableDigest } from "../checksums/table-digest.js";
-import { openBlocks } from "./block-database.js";
+import { type PinnedDatabase, tableNames } from "../../../database.js";
+import { nodeClock } from "../../../platform/clock.js";
+import { nodeDigest } from "../../../platform/encoding/digest.js";
+import { BufferedBackend } from "../../backend/buffered-backend.js";
+import { LiveDatabase } from "../../backend/live-database.js";
+import { TableDigest } from "../../checksums/table-digest.js";
+import { openBlocks } from "../block-database.js";
 import {
   type Change,
   commit,
@@ -20,8 +20,8 @@ import {
   Store,
   scrub,
   table,
-} from "./testing/block-fixture.js";
-import { blockLimits } from "./tree-builder.js";
+} from "../testing/block-fixture.js";
+import { blockLimits } from "../tree-builder.js";
 
 test.each([1, 2])("reads, pins and digests agree with a sorted map (seed %i)", async (seed) => {
   const draw = drawFrom(seed);

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
-import { Budget, runToEnd } from "../budget.js";
-import { KeyIndex } from "./key-index.js";
-import { notInRing } from "./record-ring.js";
+import { Budget, runToEnd } from "../../budget.js";
+import { KeyIndex } from "../key-index.js";
+import { notInRing } from "../record-ring.js";
 
 /** put 1, put 2, delete 3, put 4, delete 5. */
 function worked(): KeyIndex {

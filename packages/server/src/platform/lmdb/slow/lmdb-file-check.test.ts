@@ -3,11 +3,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { emptyBytes } from "@etcd-ts/api";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { type Database, tableNames } from "../../database.js";
-import { BatchWriter } from "../../storage/backend/batch.js";
-import { openLmdbDatabase } from "./lmdb-database.js";
-import { findLmdbDamage } from "./lmdb-file-check.js";
-import { initialMapSize } from "./lmdb-map-size.js";
+import { type Database, tableNames } from "../../../database.js";
+import { BatchWriter } from "../../../storage/backend/batch.js";
+import { openLmdbDatabase } from "../lmdb-database.js";
+import { findLmdbDamage } from "../lmdb-file-check.js";
+import { initialMapSize } from "../lmdb-map-size.js";
 
 const root = mkdtempSync(join(tmpdir(), "etcd-ts-lmdb-check-"));
 const keyTable = tableNames.indexOf("key");

@@ -4,21 +4,21 @@ import { bytesFromLatin1, crc32c, emptyBytes, latin1FromBytes } from "@etcd-ts/a
 import { RestoringIndex } from "@etcd-ts/store";
 import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { tableNames } from "../../database.js";
-import { nodeClock as clock } from "../../platform/clock.js";
-import { nodeDigest as digest } from "../../platform/encoding/digest.js";
-import { Slices } from "../../scheduler/slices.js";
-import { LiveDatabase } from "../backend/live-database.js";
-import { Block, blockKind, encodeBlock } from "../blocks/block.js";
-import { setInt32 } from "../blocks/fields.js";
-import { portableLz4 as lz4 } from "../blocks/lz4.js";
-import { commit, crashed, drawFrom, leftOver, open, Store } from "../blocks/testing/block-fixture.js";
-import { blockLimits } from "../blocks/tree-builder.js";
-import { MemoryDatabase } from "../memory/memory-database.js";
-import { importRowStream } from "./import-image.js";
-import { PinnedRows } from "./pinned-rows.js";
-import { BodyReader, leafStreamType, writeRowStream } from "./row-stream.js";
-import { recordOf } from "./testing/record.js";
+import { tableNames } from "../../../database.js";
+import { nodeClock as clock } from "../../../platform/clock.js";
+import { nodeDigest as digest } from "../../../platform/encoding/digest.js";
+import { Slices } from "../../../scheduler/slices.js";
+import { LiveDatabase } from "../../backend/live-database.js";
+import { Block, blockKind, encodeBlock } from "../../blocks/block.js";
+import { setInt32 } from "../../blocks/fields.js";
+import { portableLz4 as lz4 } from "../../blocks/lz4.js";
+import { commit, crashed, drawFrom, leftOver, open, Store } from "../../blocks/testing/block-fixture.js";
+import { blockLimits } from "../../blocks/tree-builder.js";
+import { MemoryDatabase } from "../../memory/memory-database.js";
+import { importRowStream } from "../import-image.js";
+import { PinnedRows } from "../pinned-rows.js";
+import { BodyReader, leafStreamType, writeRowStream } from "../row-stream.js";
+import { recordOf } from "../testing/record.js";
 
 afterEach(() => vi.restoreAllMocks());
 

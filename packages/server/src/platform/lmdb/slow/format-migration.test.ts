@@ -2,15 +2,15 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:
 import { tmpdir } from "node:os";
 import { emptyBytes } from "@etcd-ts/api";
 import { expect, onTestFinished, test } from "vitest";
-import { tableNames } from "../../database.js";
-import { DiskError } from "../../env.js";
-import { migrateFormat } from "../../maintenance/format-migration.js";
-import { BatchWriter } from "../../storage/backend/batch.js";
-import { currentDatabase, switchDatabase } from "../../storage/backend/directory.js";
-import { LiveDatabase } from "../../storage/backend/live-database.js";
-import { DiskSpace } from "../../storage/disk-space.js";
-import { Defragmentation } from "../../storage/snapshot/defragmentation.js";
-import { createNodeEnv } from "../env.js";
+import { tableNames } from "../../../database.js";
+import { DiskError } from "../../../env.js";
+import { migrateFormat } from "../../../maintenance/format-migration.js";
+import { BatchWriter } from "../../../storage/backend/batch.js";
+import { currentDatabase, switchDatabase } from "../../../storage/backend/directory.js";
+import { LiveDatabase } from "../../../storage/backend/live-database.js";
+import { DiskSpace } from "../../../storage/disk-space.js";
+import { Defragmentation } from "../../../storage/snapshot/defragmentation.js";
+import { createNodeEnv } from "../../env.js";
 
 const env = createNodeEnv({ logLevel: "error" });
 const lease = tableNames.indexOf("lease");

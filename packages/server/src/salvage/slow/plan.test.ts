@@ -4,9 +4,9 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { bytesFromLatin1 as bytes } from "@etcd-ts/api";
 import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
-import { DiskError } from "../env.js";
-import { unconfirmedRecord, writeDataRecord } from "../storage/data-record.js";
-import { env, flipAt, salvaged, writeDirectory } from "./testing/directories.js";
+import { DiskError } from "../../env.js";
+import { unconfirmedRecord, writeDataRecord } from "../../storage/data-record.js";
+import { env, flipAt, salvaged, writeDirectory } from "../testing/directories.js";
 
 const parent = mkdtempSync(`${tmpdir()}/etcd-salvage-`);
 afterAll(() => rmSync(parent, { recursive: true }));
