@@ -5,7 +5,7 @@ import { replacedSource } from "./harness/vitest/replaced-source.js";
 
 // A test's directory decides its suite: see docs/internals/testing.md.
 const mocking = "packages/*/src/**/mocking/**/*.test.ts";
-const slow = "packages/*/src/**/slow/**/*.test.ts";
+const slow = "{packages/*/src,tests}/**/slow/**/*.test.ts";
 const long = "{packages/*/src,tests}/**/long/**/*.test.ts";
 const sampled = "{packages/*/src,tests}/**/sampled/*.test.ts";
 const foreign = "tests/{interop,console,robustness}/**/*.test.ts";
@@ -63,7 +63,7 @@ export default defineConfig({
       }),
       fromSources({ name: "mocking", include: [mocking], ...withoutExtraCertificates }),
       fromBuild({ name: "slow", include: [slow], ...sharedProcess }),
-      fromBuild({ name: "system", include: ["tests/**/*.test.ts"], exclude: [foreign, long], ...sharedProcess }),
+      fromBuild({ name: "system", include: ["tests/**/*.test.ts"], exclude: [foreign, slow, long], ...sharedProcess }),
       fromBuild({ name: "etcd3", include: [etcd3Contracts], ...sharedProcess }, ourEtcd3),
       fromBuild({ name: "long", include: [long, sampled], provide: { isFullCount: true } }),
       fromBuild({ name: "foreign", include: [foreign, contracts], env: { CONTRACT_SUBJECT: "go" } }, ourEtcd3),

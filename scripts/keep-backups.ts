@@ -1,6 +1,6 @@
 /**
  * Keeps a directory of backups as a fixture, with the cluster's whole state at each revision. Each backup format has
- * one, written by a build that writes that format; `tests/e2e/backup-formats.test.ts` restores them.
+ * one, written by a build that writes that format; `tests/e2e/slow/backup-formats.test.ts` restores them.
  *
  *   node build/scripts/keep-backups.js NAME [DIRECTORY OF THE REPOSITORY THAT WRITES IT]
  */

@@ -1,7 +1,7 @@
 /**
  * Keeps a store with every kind of object that names the current history as a fixture: a lost cluster, its successor, a drill,
  * a stranger that was set aside, and a second history of the successor that has gained a revision since the operator's choice.
- * `tests/e2e/backup-formats.test.ts` restores it.
+ * `tests/e2e/slow/backup-formats.test.ts` restores it.
  *
  *   node build/scripts/keep-current-history.js NAME
  */

@@ -1,6 +1,6 @@
 /**
  * Keeps a compressed and encrypted continuous backup as a fixture, with its key and the cluster's whole state at each
- * revision. `tests/e2e/backup-formats.test.ts` restores it.
+ * revision. `tests/e2e/slow/backup-formats.test.ts` restores it.
  *
  *   node build/scripts/keep-encoded-backups.js NAME
  */

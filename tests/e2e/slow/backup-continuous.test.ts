@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { ContinuousBackup, findRestorePoint, Repository, verifyBackups } from "@etcd-ts/backup";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, onTestFinished, test } from "vitest";
-import { restoredStateOf, stateOf } from "../../harness/backups/state.js";
-import { Subject } from "../../harness/backups/subject.js";
+import { restoredStateOf, stateOf } from "../../../harness/backups/state.js";
+import { Subject } from "../../../harness/backups/subject.js";
 
 test("overlapping shippers, merges and encryption leave one history that restores every revision", async () => {
   const root = mkdtempSync(join(tmpdir(), "etcd-continuous-"));

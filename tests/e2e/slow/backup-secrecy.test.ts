@@ -16,13 +16,22 @@ import {
 } from "@etcd-ts/backup";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, test } from "vitest";
-import { restoredStateOf, stateOf } from "../../harness/backups/state.js";
-import { backUp, key, put, read, root, store, subject, useStoreFixture } from "../../harness/backups/store-fixture.js";
-import { until } from "../../harness/cluster/cluster.js";
-import { unpackData } from "../../harness/data-files/kept-data.js";
-import { memberEnvironment } from "../../harness/member.js";
-import { repository } from "../../harness/repository.js";
-import { noteIn } from "../../packages/backup/src/encoding.js";
+import { restoredStateOf, stateOf } from "../../../harness/backups/state.js";
+import {
+  backUp,
+  key,
+  put,
+  read,
+  root,
+  store,
+  subject,
+  useStoreFixture,
+} from "../../../harness/backups/store-fixture.js";
+import { until } from "../../../harness/cluster/cluster.js";
+import { unpackData } from "../../../harness/data-files/kept-data.js";
+import { memberEnvironment } from "../../../harness/member.js";
+import { repository } from "../../../harness/repository.js";
+import { noteIn } from "../../../packages/backup/src/encoding.js";
 
 useStoreFixture();
 

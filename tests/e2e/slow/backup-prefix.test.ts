@@ -7,7 +7,7 @@ import { applyPrefixRestore, findRestorePoint, planPrefixRestore, takeBackup } f
 import { type EtcdClient, op } from "@etcd-ts/client";
 import { type EmbeddedEtcd, startEtcd } from "@etcd-ts/server";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { runTool } from "../../harness/backups/subject.js";
+import { runTool } from "../../../harness/backups/subject.js";
 
 let directory: string;
 let etcd: EmbeddedEtcd;

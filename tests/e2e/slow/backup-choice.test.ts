@@ -4,7 +4,7 @@ import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { listBackups, Repository, takeBackup } from "@etcd-ts/backup";
 import { expect, test } from "vitest";
-import { stateOf } from "../../harness/backups/state.js";
+import { stateOf } from "../../../harness/backups/state.js";
 import {
   backUp,
   key,
@@ -14,8 +14,8 @@ import {
   store,
   subject,
   useStoreFixture,
-} from "../../harness/backups/store-fixture.js";
-import { runTool } from "../../harness/backups/subject.js";
+} from "../../../harness/backups/store-fixture.js";
+import { runTool } from "../../../harness/backups/subject.js";
 
 useStoreFixture();
 

@@ -4,8 +4,8 @@ import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { findRestorePoint, Repository, takeBackup } from "@etcd-ts/backup";
 import { expect, test, vi } from "vitest";
-import { backUp, put, read, root, store, subject, useStoreFixture } from "../../harness/backups/store-fixture.js";
-import { until } from "../../harness/cluster/cluster.js";
+import { backUp, put, read, root, store, subject, useStoreFixture } from "../../../harness/backups/store-fixture.js";
+import { until } from "../../../harness/cluster/cluster.js";
 
 useStoreFixture();
 

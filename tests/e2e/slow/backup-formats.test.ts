@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { findRestorePoint, historiesIn, listBackups, Repository, takeBackup, verifyBackups } from "@etcd-ts/backup";
 import { identityToRecipient } from "age-encryption";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { missingLeases, restoredStateOf, stateOf } from "../../harness/backups/state.js";
-import { Subject } from "../../harness/backups/subject.js";
-import { unpackData } from "../../harness/data-files/kept-data.js";
-import { readRetention } from "../../packages/backup/src/records.js";
+import { missingLeases, restoredStateOf, stateOf } from "../../../harness/backups/state.js";
+import { Subject } from "../../../harness/backups/subject.js";
+import { unpackData } from "../../../harness/data-files/kept-data.js";
+import { readRetention } from "../../../packages/backup/src/records.js";
 
 let root: string;
 let directory: string;
@@ -19,7 +19,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true }));
 
-const unpack = (name) => unpackData(new URL(`kept-backups/${name}.json.br`, import.meta.url).pathname, directory);
+const unpack = (name) => unpackData(new URL(`../kept-backups/${name}.json.br`, import.meta.url).pathname, directory);
 
 /** The approximate parts of each revision, after all other parts have been compared. */
 async function approximations(states) {

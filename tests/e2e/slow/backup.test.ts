@@ -19,10 +19,10 @@ import { promisify } from "node:util";
 import { CopyError, findRestorePoint, historiesIn, listBackups, takeBackup, verifyBackups } from "@etcd-ts/backup";
 import { startEtcd } from "@etcd-ts/server";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
-import { enableAuth, setAlarm } from "../../harness/backups/operations.js";
-import { restoredStateOf, stateOf } from "../../harness/backups/state.js";
-import { runTool, Subject } from "../../harness/backups/subject.js";
-import { until } from "../../harness/cluster/cluster.js";
+import { enableAuth, setAlarm } from "../../../harness/backups/operations.js";
+import { restoredStateOf, stateOf } from "../../../harness/backups/state.js";
+import { runTool, Subject } from "../../../harness/backups/subject.js";
+import { until } from "../../../harness/cluster/cluster.js";
 
 let root: string;
 let directory: string;

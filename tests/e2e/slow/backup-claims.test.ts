@@ -3,10 +3,10 @@
 import { findRestorePoint, listBackups, verifyBackups } from "@etcd-ts/backup";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, test, vi } from "vitest";
-import { startShipper } from "../../harness/backups/shipper.js";
-import { restoredStateOf, stateOf } from "../../harness/backups/state.js";
-import { backUp, key, put, read, store, subject, useStoreFixture } from "../../harness/backups/store-fixture.js";
-import { until } from "../../harness/cluster/cluster.js";
+import { startShipper } from "../../../harness/backups/shipper.js";
+import { restoredStateOf, stateOf } from "../../../harness/backups/state.js";
+import { backUp, key, put, read, store, subject, useStoreFixture } from "../../../harness/backups/store-fixture.js";
+import { until } from "../../../harness/cluster/cluster.js";
 
 useStoreFixture();
 
