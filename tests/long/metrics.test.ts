@@ -45,6 +45,7 @@ const drivenByParts: Readonly<Record<string, readonly [file: string, text: strin
   etcd_ts_quota_violations_total: [quotas, "etcd_ts_quota_violations_total"],
   etcd_ts_data_confirmed: ["../../../tests/long/data-state.test.ts", "etcd_ts_data_confirmed 1"],
   etcd_ts_data_disputed: ["../../../tests/long/data-state.test.ts", "etcd_ts_data_disputed 1"],
+  etcd_ts_replica_shortage: ["../../../tests/long/replica.test.ts", 'etcd_ts_replica_shortage{resource="disk"} 1'],
   etcd_ts_quarantined: [damagedRows, "etcd_ts_quarantined 1"],
   etcd_ts_checksum_failures_total: [damagedRows, "etcd_ts_checksum_failures_total [1-9]"],
   etcd_ts_scrubbed_bytes_total: [damagedRows, "etcd_ts_scrubbed_bytes_total [1-9]"],

@@ -110,6 +110,7 @@ test("short of disk space it turns clients away, and serves again when there is 
   volume.fill(10 * mebibyte);
   await expect.poll(() => readiness(replica)).toBe(503);
   expect((await replica.post("/v3/kv/range", '{"key":"a2V5"}'))?.body).toContain("short of disk space");
+  expect((await replica.get("/metrics"))?.body).toContain('etcd_ts_replica_shortage{resource="disk"} 1');
   for (let n = 0; n < 4; n++) {
     expect((await both.kv.put("key", "during")).header.memberId).toBe(voter.id);
   }
