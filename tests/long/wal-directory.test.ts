@@ -1,6 +1,15 @@
 /** A `--wal-dir` that cannot be renamed or removed. Needs root. */
 
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { EtcdClient } from "@etcd-ts/client";
 import { expect, onTestFinished, test } from "vitest";
@@ -48,6 +57,8 @@ test.each([
   const restore = () => snapshot("restore", `${root}/saved.db`, `--data-dir=${root}/restored`, ...cluster);
   expect(restore()).toEqual({ status: 1, output: expect.stringMatching(/wal-dir ".*" exists$/m) });
   for (const name of readdirSync(`${root}/device`)) if (name.endsWith(".wal")) rmSync(`${root}/device/${name}`);
+  writeFileSync(`${root}/device/README`, "another program's");
   expect(restore()).toMatchObject({ status: 0 });
+  expect(readFileSync(`${root}/device/README`, "utf8")).toBe("another program's");
   expect(await versionAfterPut(`${root}/restored`)).toBe(3);
 });

@@ -29,7 +29,6 @@ import { BatchWriter } from "../backend/batch.js";
 import { nextDatabase, switchDatabase } from "../backend/directory.js";
 import { writeOwner } from "../backend/owner.js";
 import { restoredSource, unconfirmedRecord, writeDataRecord } from "../data-record.js";
-import { isFreeForLog } from "../wal/first-segment.js";
 import { newLogMetadata } from "../wal/metadata.js";
 import { Wal } from "../wal/wal.js";
 import { importImage, importRows } from "./import-image.js";
@@ -88,7 +87,7 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
   if ((await disk.list(dataDir)).length > 0) {
     throw new BootstrapError(`data-dir ${JSON.stringify(dataDir)} not empty or could not be read`);
   }
-  if (options.walDir !== undefined && !(await isFreeForLog(disk, options.walDir))) {
+  if (options.walDir !== undefined && (await Wal.exists(disk, options.walDir))) {
     throw new BootstrapError(`wal-dir ${JSON.stringify(options.walDir)} exists`);
   }
   const source = await openSource(env, options, cluster);

@@ -6,15 +6,7 @@
 import { type Disk, DiskError } from "../../env.js";
 import { WalError } from "./errors.js";
 import { listSegments } from "./log-reader.js";
-import { isPreallocatedName, joinPath } from "./names.js";
-
-/** What a file system, a removed log, or a log that was set aside leaves in a directory, and renamed segments. */
-const leftovers = /^(\.|lost\+found$|set-aside(\.tmp)?$)|^[\da-f]{16}-[\da-f]{16}\.wal./;
-
-/** Whether the directory is missing, or holds neither a log nor files of other programs. */
-export async function isFreeForLog(disk: Disk, directory: string): Promise<boolean> {
-  return (await disk.list(directory)).every((name) => isPreallocatedName(name) || leftovers.test(name));
-}
+import { joinPath } from "./names.js";
 
 /** Rejects with `WalError` if the path has a symbolic link that leads nowhere. */
 export async function makeLogDirectory(disk: Disk, directory: string): Promise<void> {
