@@ -84,7 +84,10 @@ function planForApplicant(situation: Situation, applicant: Candidate): Plan | un
   if (dead !== undefined) return { kind: "remove-learner", subject: dead };
   // A silent learner may be a new member that is still starting.
   if (learners.some(({ hasJoinId, silentMs }) => hasJoinId && silentMs !== undefined)) return waitForLearner;
-  return wait("A new member cannot join until --max-learners is raised on all members, or a learner is removed.");
+  return wait(
+    "A new member cannot join, because learners take all places that --max-learners allows. If one of them is gone " +
+      'for good, remove it with "etcdctl member remove". Otherwise raise that flag on all members.',
+  );
 }
 
 /** A learner that runs without `--join`, such as a replica, is left to the operator who added it. */

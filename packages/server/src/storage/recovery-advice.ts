@@ -28,8 +28,9 @@ export const replaceOrForce: string =
 /** The way out when a member with `--join` finds another log in `walDir` than the one that its database names. */
 export function rejoinOrUnmount(walDir: string): string {
   return (
-    "check that this member's device is mounted for --wal-dir. If it was missing at an earlier start, the member has " +
-    "rejoined with a new log, which the mount now hides. If the other members have a quorum, move the files in " +
+    "check that --wal-dir is this member's own directory and no other member's, and that its device is mounted. " +
+    "If the device was missing at an earlier start, the member has rejoined with a new log, which the mount now " +
+    "hides. If the other members have a quorum, move the files in " +
     `${walDir} elsewhere and start the member, which then rejoins by itself. Otherwise unmount the device and start ` +
     `the member on the hidden log; see ${guide}`
   );
