@@ -36,7 +36,7 @@ test("a forced member goes on when another one leads and its note cannot be remo
   const disk = Object.assign(new MemoryDisk({ forgets: () => false }), { remove });
   await disk.makeDirectory("/data/member/forced-start");
   const config = { backupUrl: root, dataDir: "/data", memory: true, advertiseClientUrls: [] };
-  const backup = await openContinuousBackup({ disk }, config, 60_000);
+  const backup = await openContinuousBackup({ disk, process: {} }, config, 60_000);
   onTestFinished(async () => {
     await backup.stop();
     await etcd.close();
@@ -63,7 +63,7 @@ test("a forced member that starts under another leader does not begin a history 
   const disk = new MemoryDisk({ forgets: () => false });
   await disk.makeDirectory("/data/member/forced-start");
   const config = { backupUrl: root, dataDir: "/data", memory: true, advertiseClientUrls: [] };
-  const backup = await openContinuousBackup({ disk }, config, 60_000);
+  const backup = await openContinuousBackup({ disk, process: {} }, config, 60_000);
   vi.spyOn(etcd.member, "isLeader", "get").mockReturnValue(false);
   const leader = vi.spyOn(etcd.member, "leader", "get").mockReturnValue(2n);
   onTestFinished(async () => {
