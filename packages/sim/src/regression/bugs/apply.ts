@@ -73,7 +73,7 @@ export const applyBugs: readonly Bug[] = [
     find: "const unfinishedCompactRevision = scheduledRevision > Math.max(compactRevision, 0) ? scheduledRevision : undefined;",
     replace: "const unfinishedCompactRevision = undefined;",
     replay: {
-      seed: 62,
+      seed: 85,
       overrides: {
         ...alone,
         members: 3,

@@ -25,7 +25,7 @@ export const peerMessagesBugs: readonly Bug[] = [
     find: "raft.respondToRead(message, index); return; }",
     replace:
       "const last = readOnly.heartbeatContext(); if (last !== undefined) confirmReads(raft, message.from, readOnly.position(last)); raft.respondToRead(message, index); return; }",
-    replay: { seed: 12, overrides: deposedLeaders },
+    replay: { seed: 17, overrides: { ...deposedLeaders, faults: ["pause", "delay"], faultIntervalMs: 400 } },
   },
   {
     name: "read-request-without-quorum",

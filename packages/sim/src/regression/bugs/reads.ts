@@ -11,11 +11,11 @@ export const readsBugs: readonly Bug[] = [
     find: "if (!round.ids.has(new DataView(context.buffer, context.byteOffset, 8).getBigUint64(0))) {",
     replace: "if (false) {",
     replay: {
-      seed: 40,
+      seed: 73,
       overrides: {
         ...small,
-        faults: ["one-way"],
-        faultIntervalMs: 700,
+        faults: ["hold", "delay"],
+        faultIntervalMs: 400,
         leaderChance: 0,
         heartbeatMs: 200,
         electionMs: 4000,

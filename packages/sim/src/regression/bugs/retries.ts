@@ -36,7 +36,7 @@ export const retriesBugs: readonly Bug[] = [
     file: "server/src/consensus/raft-loop.ts",
     find: "if (message.logTerm !== 0 && (lead !== id || term !== message.logTerm)) return;",
     replace: "",
-    replay: { seed: 17, overrides: { ...losingLeaders, retriers: 0, clients: 12, faults: ["pause"] } },
+    replay: { seed: 18, overrides: { ...losingLeaders, retriers: 0, clients: 12, faults: ["pause"] } },
   },
   {
     name: "proposed-again-after-snapshot",
