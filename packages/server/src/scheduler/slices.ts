@@ -66,18 +66,6 @@ export function unitSlices<Result>(makeTask: (budget: Budget) => Task<Result>): 
   };
 }
 
-/** Slices of a task that yields after each row. */
-export function timeSlices<Result>(clock: Clock, task: Generator<undefined, Result, undefined>): Slice<Result> {
-  return () => {
-    const slices = new Slices(clock);
-    for (;;) {
-      const step = task.next();
-      if (step.done === true) return step.value;
-      if (slices.isOver) return undefined;
-    }
-  };
-}
-
 /** For a loop that awaits other things too: tells when to stop for the other work of the loop. */
 export class Slices {
   readonly #clock: Clock;
