@@ -121,7 +121,7 @@ test("short of disk space it turns clients away, and serves again when there is 
   expect(await clientOf(replica.endpoint).kv.getText("key")).toBe("during");
 });
 
-test("short of memory it turns clients away, and raises no alarm", async () => {
+test("short of memory it turns clients away, raises no alarm, and serves again after a compaction", async () => {
   const { voter, replica } = await start([room, `--memory-limit-bytes=${64 * mebibyte}`]);
   for (let n = 0; (await readiness(replica)) === 200; n++) {
     await Promise.all(Array.from({ length: 20 }, (_, i) => voter.client.kv.put(`${n}/${i}/${"k".repeat(50_000)}`, "")));
@@ -130,6 +130,11 @@ test("short of memory it turns clients away, and raises no alarm", async () => {
   const { revision } = (await voter.client.kv.put("key", "value")).header;
   expect(await alarmsOf(voter)).toEqual([]);
   await expect.poll(async () => (await replica.get("/metrics"))?.body).toContain(`current_revision ${revision}\n`);
+  await voter.client.kv.delete("", { prefix: true });
+  const { header } = await voter.client.kv.put("key", "later");
+  await voter.client.kv.compact(header.revision);
+  await expect.poll(() => readiness(replica)).toBe(200);
+  expect(await clientOf(replica.endpoint).kv.getText("key")).toBe("later");
 });
 
 test("cut off from the leader it reports none, and a backup from it is not current", async () => {

@@ -2,8 +2,9 @@ import { createHash } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { bytesFromLatin1 as bytes, latin1FromBytes } from "@etcd-ts/api";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { tableNames } from "../../database.js";
+import { DiskError } from "../../env.js";
 import { verifyLmdb } from "../../platform/lmdb/checked-lmdb.js";
 import { Block } from "../../storage/blocks/block.js";
 import { blockKey, decodeRoot, rootKey } from "../../storage/blocks/root.js";
@@ -448,6 +449,35 @@ describe("a damaged row whose entry is still in the log", () => {
     const truth = await salvaged([dataDir]);
     destroyBlock(dataDir, keyTable, 2);
     expect(await salvaged([dataDir])).toEqual({ ...truth, lines: [recovered] });
+  });
+
+  test("stays lost if the log cannot be listed", async () => {
+    const dataDir = await directory(history, { purged: 0 });
+    flipValue(dataDir, noise("new"));
+    const list = env.disk.list.bind(env.disk);
+    const failing = vi
+      .spyOn(env.disk, "list")
+      .mockImplementation((path) =>
+        path.endsWith("/wal") ? Promise.reject(new DiskError("list", path, "EIO")) : list(path),
+      );
+    onTestFinished(() => failing.mockRestore());
+    const outcome = await salvaged([dataDir]);
+    expect(outcome.values["k-d"]).toBe(values["k-d"]);
+    expect(outcome.lines).toContain('lost: key "k-a": the row of revision 4.1 is damaged');
+  });
+
+  test("a lost block stays lost, with a warning, if there is no space to apply the log again", async () => {
+    const dataDir = await directory([...history, ...auth], { purged: 0 });
+    destroyBlock(dataDir, tableNames.indexOf("lease"));
+    const open = env.openDatabase.bind(env);
+    const failing = vi
+      .spyOn(env, "openDatabase")
+      .mockImplementation((path) => (path.endsWith("/replayed") ? Promise.reject(new Error("no space")) : open(path)));
+    onTestFinished(() => failing.mockRestore());
+    const outcome = await salvaged([dataDir]);
+    expect(outcome.values).toEqual(values);
+    expect(outcome.lines).toContain(`warning: the log of ${dataDir} could not be applied again: no space`);
+    expect(outcome.lines).toContainEqual(expect.stringMatching(/^lost: .*lease/));
   });
 
   test.each(["key", "authUsers", "lease"] as const)("a whole log brings back a lost block of %s", async (table) => {
