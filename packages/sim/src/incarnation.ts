@@ -19,6 +19,8 @@ export interface IncarnationEvents {
 
 export class Incarnation implements Life {
   readonly world: World;
+  /** The time at which the last stalled disk operation ends. */
+  diskStalledUntil = 0;
   readonly #events: IncarnationEvents;
   #alive = true;
   /** While paused, events wait; like SIGSTOP. */
@@ -44,6 +46,11 @@ export class Incarnation implements Life {
 
   get paused(): boolean {
     return this.#pausedUntil > this.world.now;
+  }
+
+  /** Whether a pause or a stalled disk operation goes on. Either can outlast the fault that began it. */
+  get isHeldUp(): boolean {
+    return this.paused || this.diskStalledUntil > this.world.now;
   }
 
   kill(): void {

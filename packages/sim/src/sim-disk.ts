@@ -373,6 +373,7 @@ export class SimDisk implements Disk {
     const now = this.#incarnation.world.now;
     const stall = stallChance > 0 && this.#random.chance(stallChance) ? this.#random.fraction() * stallMs : 0;
     this.#idleAt = Math.max(this.#idleAt, now) + this.#random.exponential(latencyMs) + stall;
+    if (stall > 0) this.#incarnation.diskStalledUntil = this.#idleAt;
     return this.#idleAt - now;
   }
 

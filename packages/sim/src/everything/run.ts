@@ -235,7 +235,7 @@ class EverythingRun implements HealedRun {
       await this.#operator.makeWhole({ mayHelp: false });
       await this.#writeCanary();
       // Pauses and stalls that have begun go on.
-      await site.until(deadlines.wholeMs, () => site.processes.every(({ incarnation }) => !incarnation.paused));
+      await site.until(deadlines.wholeMs, () => site.processes.every(({ incarnation }) => !incarnation.isHeldUp));
       await site.sleep(2 * this.options.electionMs);
       return isCovered(kind, site.situation);
     };
