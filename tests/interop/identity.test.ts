@@ -25,7 +25,7 @@ test("a wiped founder waits while a Go member leads, and doctor's command ends t
   await b.stop();
   await a.mount();
   a.start(flags);
-  await a.logs(`${go.peer} belongs to a cluster that counts this one in`);
+  await a.logs(`${go.peer} belongs to a cluster that lists this peer URL`);
   await a.stop();
   b.start(flags);
   await b.logs("ready to serve client requests");

@@ -26,7 +26,8 @@ test("a founder waits while a caller without --join lists it, and founds once th
   newcomer.decide().then(decided, decided);
   await clock.advance(1000);
   expect(decided).not.toHaveBeenCalled();
-  expect(newcomer.description).toContain(`${caller} belongs to a cluster that counts this one in`);
+  expect(newcomer.description).toContain(`${caller} belongs to a cluster that lists this peer URL`);
+  expect(newcomer.description).toMatch(/member remove.*save its data and then stop it/);
   post.mockRejectedValue(new Error("reset"));
   while (decided.mock.calls.length === 0 && clock.now() < 5000) await clock.advance(100);
   expect(decided.mock.calls).toMatchObject([[{ kind: "founded" }]]);

@@ -224,8 +224,12 @@ export class Newcomer {
     );
     const listing = await Promise.all(dialling.map(async ({ url }) => ((await this.#isListedAt(url)) ? url : [])));
     const [member] = listing.flat();
-    if (member !== undefined)
-      return `all founders are empty, but ${shownUrl(member)} belongs to a cluster that counts this one in`;
+    if (member !== undefined) {
+      return (
+        `all founders are empty, but ${shownUrl(member)} belongs to a cluster that lists this peer URL; if that is another cluster, ` +
+        'run "etcdctl member remove" there; if it is left over from a lost cluster, save its data and then stop it'
+      );
+    }
     if (hasFewFounders(this.#parts) && env.clock.now() < this.#listensUntil) {
       return "all founders are empty; they are fewer than the cluster size, and listen for members of an existing cluster";
     }

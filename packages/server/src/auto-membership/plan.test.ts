@@ -86,7 +86,7 @@ test.each(["unmanaged", "dead"])(
   "a replica that is %s keeps the last place, and the reason names the flag",
   (state) => {
     const plan = planStep(situation(`stable stable dead replica:${state}`, 3, spare));
-    expect(plan).toEqual({ kind: "wait", reason: expect.stringContaining("--max-learners") });
+    expect(plan).toEqual({ kind: "wait", reason: expect.stringMatching(/--max-learners.*member remove/) });
   },
 );
 

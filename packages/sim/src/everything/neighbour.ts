@@ -103,6 +103,8 @@ class Neighbour {
   readonly #bucket: Bucket;
   readonly #first: Node;
   readonly #nodes: readonly Node[];
+  /** What the founder at the dead member's address has last given as its reason to wait. */
+  #reasonToWait = "";
 
   constructor(site: Site, random: SimRandom, plan: Plan) {
     this.#site = site;
@@ -114,8 +116,11 @@ class Neighbour {
       violation: (reason) => site.report(`the neighbour's ${reason}`),
       launch: (node, running, parts) => this.#launch(node, running, parts),
       iterationEnded: () => {},
-      log: ({ name }, level, message, fields) =>
-        site.say(() => `neighbour ${name} ${level} ${message} ${JSON.stringify(fields)}`),
+      log: ({ name }, level, message, fields) => {
+        if (message.endsWith("waiting to found or join a cluster") && name === plan.dead?.name)
+          this.#reasonToWait = String(fields?.["reason"]);
+        site.say(() => `neighbour ${name} ${level} ${message} ${JSON.stringify(fields)}`);
+      },
     });
     this.#first = this.#cluster.addNode(plan.dead?.name ?? "x1");
     this.#nodes = [this.#first, ...["x2", "x3"].slice(0, plan.size - 1).map((name) => this.#cluster.addNode(name))];
@@ -125,7 +130,7 @@ class Neighbour {
     return this.#first.machine.host;
   }
 
-  /** Resolves when it has its size. */
+  /** Resolves when it has its size, or when the deadline for that has passed. */
   async start(): Promise<void> {
     const [site, first, nodes] = [this.#site, this.#first, this.#nodes];
     const { copy, size } = this.#plan;
@@ -140,8 +145,10 @@ class Neighbour {
       serving &&
       member?.membership.voters().length === size &&
       member.membership.members().every(({ peerUrls }) => nodes.some(({ peerUrl }) => peerUrls.includes(peerUrl)));
-    if (!(await site.until(deadlines.wholeMs, () => nodes.every(isApart))))
-      site.report("the neighbour does not form a cluster of its own");
+    if (await site.until(deadlines.wholeMs, () => nodes.every(isApart))) return;
+    // A replica gives no cluster name, so a founder that it lists cannot tell it from a survivor of its own cluster.
+    const waitsForReplica = site.replicas.nodes.some(({ peerUrl }) => this.#reasonToWait.includes(peerUrl));
+    if (!waitsForReplica) site.report("the neighbour does not form a cluster of its own");
   }
 
   /** Its team switches it off, and deletes its backups. */
