@@ -84,6 +84,8 @@ test("a store that is empty, refuses or is damaged stops the start and leaves no
   s3.fault = () => "denied";
   await refuses(s3.url("prod"), "AccessDenied");
   const [middle, last] = readdirSync(store).filter((name) => name.includes("-changes-"));
+  await refuses(join(store, last), "etcdutl snapshot restore");
+  await refuses(`file://${join(store, last)}`, "etcdutl snapshot restore");
   cpSync(store, join(root, "gap"), { recursive: true });
   rmSync(join(root, "gap", middle));
   await refuses(join(root, "gap"), "is missing");

@@ -76,6 +76,7 @@ async function restoreUnderLock(env: Env, config: MemberConfig): Promise<void> {
   const options = { identityFile: config.restoreIdentityFile || undefined, scratchParent: staging };
   try {
     await Repository.use(config.restoreFrom ?? "", options, async (backups) => {
+      await refuseFile(env, backups.store.directory);
       const { point, fingerprint, bumpRevision } = await findFoundingBackup(backups, {
         history: config.restoreHistory || undefined,
         revision: config.restoreRevision || undefined,
@@ -122,4 +123,10 @@ async function runningClusters(env: Env, urls: readonly string[], name: string):
     `cluster ${hexId(served.clusterId)} is running and member ${name} has served it; ` +
       'replace the member ("etcdctl member replace"), or stop and empty all members',
   );
+}
+
+/** `path` is undefined for a bucket. */
+async function refuseFile({ disk }: Env, path: string | undefined): Promise<void> {
+  if (path === undefined || !(await disk.exists(path)) || (await disk.exists(`${path}/.`))) return;
+  throw new Error(`${path} is not a directory of backups; to restore a snapshot file, use "etcdutl snapshot restore"`);
 }
