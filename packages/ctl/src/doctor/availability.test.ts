@@ -4,9 +4,16 @@ import { checkAvailability } from "./availability.js";
 
 const wiped = { kind: "failed", error: waitingToJoin };
 
-function resultsFor(probes, given = []) {
+function resultsFor(probes, given = [], voterCount = probes.length) {
   const members = probes.map((probe, index) => ({
-    ...{ id: `${index + 1}`, name: `m${index + 1}`, peerUrls: [], clientUrls: [], isLearner: false, probe },
+    ...{
+      id: `${index + 1}`,
+      name: `m${index + 1}`,
+      peerUrls: [],
+      clientUrls: [],
+      isLearner: index >= voterCount,
+      probe,
+    },
   }));
   const state = { members, servedBy: "1", alarms: [] };
   const context = { state, words: diagnosisWords, revision: 1, isAuthEnabled: false };
@@ -31,10 +38,20 @@ const running = (id, leader, connected, clusterSize) => ({
 test("doctor says which members wait, and which have another size", () => {
   const lost = resultsFor([running("1", "0", [], 3), wiped, wiped]);
   expect(lost).toMatch(/quorum cannot return.*m2 does not take part: it runs without usable data/);
-  expect(resultsFor([], [{ endpoint: "peer", error: waitingToJoin }])).toContain("Start all founders");
+  expect(resultsFor([], [{ endpoint: "peer", error: waitingToJoin }])).toMatch(/Start all founders.*their client URLs/);
   expect(resultsFor([running("1", "1", ["2"], 3), running("2", "1", ["1"], 3), wiped])).toContain("needs no restart");
   const sizes = resultsFor([running("1", "1", ["2"], 1), running("2", "1", ["1"], 2)]);
   expect(sizes).toMatch(/"warning"[^}]*the largest counts: m1 has 1, m2 has 2/);
+});
+
+test.each([
+  ["Learners take all places that --max-learners allows.", ["member remove 3"]],
+  ["A new member waits for the current learner.", null],
+])("doctor advises removing only a silent learner that blocks a new member: %s", (waitingFor, commands) => {
+  const leader = running("1", "1", ["2"], 2);
+  leader.view.autoMembership.waitingFor = waitingFor;
+  const results = resultsFor([leader, running("2", "1", ["1"], 2), { kind: "failed" }], [], 1);
+  expect(results.match(/member remove \w+/g)).toEqual(commands);
 });
 
 test("a leader without the continuous backup of the other members is critical", () => {

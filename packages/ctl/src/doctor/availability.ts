@@ -4,6 +4,7 @@ import {
   admissionSteps,
   bestSurvivor,
   diagnosisWords,
+  etcdctl,
   type Finding,
   findingsIn,
   formatId,
@@ -16,6 +17,7 @@ import {
   nameOfId,
   type RemedyContext,
   remedyFor,
+  type Step,
   sentence,
   viewsIn,
   waitingToJoin,
@@ -104,9 +106,11 @@ function noMember(survey: Survey, context: RemedyContext): CheckResult {
     return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`);
   }
   if (given.some(({ error }) => error?.startsWith(waitingToJoin))) {
-    const text =
-      "Start all founders, with the same --join and join token. If the cluster existed before, start its members that have data.";
-    return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, { text, commands: [] });
+    const steps = [
+      "Start all founders, with the same --join and join token. If the cluster existed before, start its members that have data.",
+      "If other members are serving, run doctor with their client URLs to see why this one is not added.",
+    ].map((text) => ({ text, commands: [] }));
+    return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, ...steps);
   }
   const text =
     "Check that the members are running, and check --endpoints and the certificates. A member that has had no quorum " +
@@ -179,6 +183,17 @@ function checkSize(context: RemedyContext): readonly CheckResult[] {
       voters === size && isAgreed ? "ok" : "warning",
       waiting ? `${message} The next step waits: ${waiting}` : message,
       ...(voters < size ? admissionSteps(context) : []),
+      ...(waiting?.includes("--max-learners") ? learnerRemovalSteps(context) : []),
     ),
   ];
+}
+
+/** The leader's reason to wait names no member, so these steps name the learners that do not respond. */
+function learnerRemovalSteps(context: RemedyContext): readonly Step[] {
+  return context.state.members
+    .filter(({ isLearner, probe }) => isLearner && probe.kind !== "responded")
+    .map((learner) => ({
+      text: `The learner ${nameOf(learner)} does not respond. Only if it is gone for good, remove it:`,
+      commands: [etcdctl(context, `member remove ${formatId(learner.id)}`)],
+    }));
 }
