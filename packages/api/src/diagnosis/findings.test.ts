@@ -299,6 +299,15 @@ test.each([
 });
 
 test.each([
+  [undefined, ["etcdctl --endpoints=http://c1 alarm disarm"]],
+  ["no-healthy-peer", []],
+])("the only voter's alarm is disarmed first unless it is known to be damaged: repair %s", (repair, commands) => {
+  const members = [up("1", "2", { isQuarantined: true, repair }), { ...up("2", "1"), isLearner: true }];
+  const context = { state: stateOf(members), words: diagnosisWords, revision: 1, isAuthEnabled: false };
+  expect(remedyFor({ kind: "corrupt", memberId: "1" }, context)[0].commands).toEqual(commands);
+});
+
+test.each([
   // `doctor` often does not learn the state of the repair.
   [undefined, ["useLearner", "salvage"]],
   ["unsupported", ["useLearner", "salvage"]],

@@ -95,7 +95,7 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
       const member = state.members.find(({ id }) => id === finding.memberId);
       const voter = onlyVoterOf(state);
       if (voter !== undefined && (voter === member || state.members.length === 1))
-        return damageSteps(context, voter, undefined);
+        return [...leftoverAlarmSteps(context, voter), ...damageSteps(context, voter, undefined)];
       return [
         { text: steps.compareHashes, commands: [run("endpoint hashkv --write-out=table")] },
         ...replacementSteps(context, steps.replaceCorrupt, member),
@@ -133,6 +133,12 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
 function onlyVoterOf({ members }: ClusterState): ReportedMember | undefined {
   const voters = members.filter(({ isLearner }) => !isLearner);
   return voters.length === 1 ? voters[0] : undefined;
+}
+
+/** The alarm is replicated, so it outlasts a repair. A member that reports the state of a repair is still damaged. */
+function leftoverAlarmSteps(context: RemedyContext, voter: ReportedMember): readonly Step[] {
+  if (voter.probe.view?.repair !== undefined) return [];
+  return [{ text: context.words.steps.disarmRepaired, commands: [etcdctl(context, "alarm disarm")] }];
 }
 
 function damageSteps(context: RemedyContext, member: ReportedMember, repair: RepairState | undefined): readonly Step[] {
