@@ -48,9 +48,10 @@ test.each([
   ["Learners take all places that --max-learners allows.", ["member remove 3"]],
   ["A new member waits for the current learner.", null],
 ])("doctor advises removing only a silent learner that blocks a new member: %s", (waitingFor, commands) => {
-  const leader = running("1", "1", ["2"], 2);
+  // Doctor cannot reach the learner m4, but the leader can.
+  const leader = running("1", "1", ["2", "4"], 2);
   leader.view.autoMembership.waitingFor = waitingFor;
-  const results = resultsFor([leader, running("2", "1", ["1"], 2), { kind: "failed" }], [], 1);
+  const results = resultsFor([leader, running("2", "1", ["1"], 2), { kind: "failed" }, { kind: "failed" }], [], 1);
   expect(results.match(/member remove \w+/g)).toEqual(commands);
 });
 

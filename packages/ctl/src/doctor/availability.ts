@@ -12,6 +12,7 @@ import {
   hasRemedy,
   heldAtStart,
   isSevere,
+  isUp,
   leaderOf,
   nameOf,
   nameOfId,
@@ -191,7 +192,7 @@ function checkSize(context: RemedyContext): readonly CheckResult[] {
 /** The leader's reason to wait names no member, so these steps name the learners that do not respond. */
 function learnerRemovalSteps(context: RemedyContext): readonly Step[] {
   return context.state.members
-    .filter(({ isLearner, probe }) => isLearner && probe.kind !== "responded")
+    .filter((member) => member.isLearner && !isUp(context.state, member))
     .map((learner) => ({
       text: `The learner ${nameOf(learner)} does not respond. Only if it is gone for good, remove it:`,
       commands: [etcdctl(context, `member remove ${formatId(learner.id)}`)],

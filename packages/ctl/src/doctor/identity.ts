@@ -79,7 +79,7 @@ function checkFounders(state: ClusterState): readonly CheckResult[] {
   if (few === undefined) return [];
   const [founders, are] =
     few.founderCount === 1 ? ["1 founder", "it is"] : [`${few.founderCount} founders`, "they are"];
-  const message = `--join lists ${founders} for ${few.clusterSize} members. If ${are} wiped while all other members are down or cut off, a second cluster is founded.`;
+  const message = `--join lists ${founders} for ${few.clusterSize} members. If ${are} wiped while all other members are down, are cut off or have another cluster name, a second cluster is founded.`;
   const text = "List the peer URLs of all members in --join, and restart the members one by one.";
   return [result("founders", "warning", message, { text, commands: [] })];
 }

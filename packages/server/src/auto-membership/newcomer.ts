@@ -226,8 +226,9 @@ export class Newcomer {
     const [member] = listing.flat();
     if (member !== undefined) {
       return (
-        `all founders are empty, but ${shownUrl(member)} belongs to a cluster that lists this peer URL; if that is another cluster, ` +
-        'run "etcdctl member remove" there; if it is left over from a lost cluster, save its data and then stop it'
+        `all founders are empty, but ${shownUrl(member)} belongs to a cluster that lists this peer URL; ` +
+        "to join that cluster, start its members and use their join token and --initial-cluster-token; " +
+        'if it is another cluster, run "etcdctl member remove" there; if it is left over from a lost cluster, save its data and then stop it'
       );
     }
     if (hasFewFounders(this.#parts) && env.clock.now() < this.#listensUntil) {

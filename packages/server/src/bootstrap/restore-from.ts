@@ -128,5 +128,7 @@ async function runningClusters(env: Env, urls: readonly string[], name: string):
 /** `path` is undefined for a bucket. */
 async function refuseFile({ disk }: Env, path: string | undefined): Promise<void> {
   if (path === undefined || !(await disk.exists(path)) || (await disk.exists(`${path}/.`))) return;
-  throw new Error(`${path} is not a directory of backups; to restore a snapshot file, use "etcdutl snapshot restore"`);
+  throw new Error(
+    `${path} is not a directory of backups; to restore a snapshot file, use "etcdutl snapshot restore" with a new or emptied --data-dir`,
+  );
 }
