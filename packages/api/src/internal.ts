@@ -42,6 +42,7 @@ export {
   type CommandLine,
   etcdctl,
   hasRemedy,
+  leftoverAlarmSteps,
   type RemedyContext,
   remedyFor,
   type Step,

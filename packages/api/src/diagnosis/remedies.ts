@@ -136,7 +136,7 @@ function onlyVoterOf({ members }: ClusterState): ReportedMember | undefined {
 }
 
 /** The alarm is replicated, so it outlasts a repair. A member that reports the state of a repair is still damaged. */
-function leftoverAlarmSteps(context: RemedyContext, voter: ReportedMember): readonly Step[] {
+export function leftoverAlarmSteps(context: RemedyContext, voter: ReportedMember): readonly Step[] {
   if (voter.probe.view?.repair !== undefined) return [];
   return [{ text: context.words.steps.disarmRepaired, commands: [etcdctl(context, "alarm disarm")] }];
 }

@@ -17,11 +17,11 @@ const running = (id, isQuarantined) => ({
   },
 });
 
-function resultsFor(probes, { given = [{ members: [] }], dataDirOf = () => undefined, voters = 3 } = {}) {
+function resultsFor(probes, { given = [{ members: [] }], dataDirOf = () => undefined, voters = 3, alarms = [] } = {}) {
   const members = probes.map((probe, at) => ({
     ...{ id: `${at + 1}`, name: `m${at + 1}`, peerUrls: [], clientUrls: [], isLearner: at >= voters, probe },
   }));
-  const state = { members, servedBy: "1", alarms: [] };
+  const state = { members, servedBy: "1", alarms };
   const commandLineOf = (member) => dataDirOf(member) && { flags: [], dataDir: dataDirOf(member) };
   const context = { state, words: diagnosisWords, revision: 1, isAuthEnabled: false, commandLineOf };
   return checkAvailability({ state, given, probes: new Map() }, context);
@@ -63,6 +63,13 @@ test("a member that runs without responding, as Go etcd does until it has a lead
   expect(steps).toMatch(/^m3 is running and may be healthy.*start this release on its data directory/);
   expect(steps).not.toContain("Start m3");
   expect(steps).toContain("Only if all are damaged or lost");
+});
+
+test("a sole member whose damage was accepted needs only its alarm disarmed", () => {
+  const alarms = [{ memberId: "1", kind: "CORRUPT" }];
+  expect(stepsFor([alone], { alarms })).toMatch(/^.*--accept-damage.*\n.* alarm disarm\n/);
+  expect(stepsFor([alone])).not.toContain("disarm");
+  expect(stepsFor(damaged, { alarms })).not.toContain("disarm");
 });
 
 test("one healthy member needs no salvage", () => {

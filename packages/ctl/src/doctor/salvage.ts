@@ -1,6 +1,15 @@
 /** What to do when no member has intact data from which the others could repair themselves. */
 
-import { isUp, nameOf, type RemedyContext, type Step, salvageWords, shellWord, viewsIn } from "@etcd-ts/api/internal";
+import {
+  isUp,
+  leftoverAlarmSteps,
+  nameOf,
+  type RemedyContext,
+  type Step,
+  salvageWords,
+  shellWord,
+  viewsIn,
+} from "@etcd-ts/api/internal";
 import { type CheckResult, result } from "./result.js";
 import type { Survey } from "./survey.js";
 
@@ -23,7 +32,10 @@ export function checkAllDamaged(survey: Survey, context: RemedyContext): CheckRe
   const first = stepsToHealthyData(survey).map((text) => ({ text, commands: [] }));
   const condition = first.length === 0 ? "To recover, " : "Only if all are damaged or lost: ";
   const message = "Every member that responds has damaged data, so none can repair the others.";
-  return result("data", "critical", message, ...first, ...salvageSteps(survey, context, condition));
+  // An alarm quarantines the member that it names, even if its data are intact again.
+  const isAlarmed = state.alarms.some(({ kind, memberId }) => kind === "CORRUPT" && memberId === voter?.id);
+  const disarm = voter !== undefined && otherVoter === undefined && isAlarmed ? leftoverAlarmSteps(context, voter) : [];
+  return result("data", "critical", message, ...disarm, ...first, ...salvageSteps(survey, context, condition));
 }
 
 /** What to do about the members that have not given their state. */
