@@ -36,6 +36,9 @@ export interface NetworkFaults {
 
 export const quietNetwork: NetworkFaults = { delayMs: 1, breakChance: 0, holdChance: 0, holdMs: 0, silenceChance: 0 };
 
+/** Members give up a stream after five seconds of silence. The rest allows for a slow clock and for dialling again. */
+const silenceNoticedMs = 8000;
+
 interface Serving {
   readonly incarnation: Incarnation;
   readonly handler: (request: ServedRequest) => void;
@@ -50,6 +53,8 @@ interface Wire {
 export class SimNetworkFabric {
   /** The writes to all streams so far. On a real network each is a write to a socket. */
   streamWrites = 0;
+  /** Until this time, held data may be on their way, or a silent connection may be unnoticed. Both outlast their fault. */
+  disturbedUntil = 0;
   readonly world: World;
   readonly #random: SimRandom;
   /**
@@ -159,6 +164,7 @@ export class SimNetworkFabric {
     const hold = holdChance > 0 && random.chance(holdChance) ? random.fraction() * holdMs : 0;
     const distance = (this.#distances.get(from) ?? 0) + (this.#distances.get(to) ?? 0);
     const arrivesAt = Math.max(notBefore, this.world.now + 0.05 + random.exponential(delayMs) + hold + distance);
+    if (hold > 0) this.disturbedUntil = Math.max(this.disturbedUntil, arrivesAt);
     this.world.schedule(arrivesAt - this.world.now, action);
     return arrivesAt;
   }
@@ -171,7 +177,10 @@ export class SimNetworkFabric {
   /** Runs `send` unless nothing arrives over this connection any more. */
   carry(wire: Wire, send: () => void): void {
     const { silenceChance } = this.faults;
-    if (silenceChance > 0 && this.#random.chance(silenceChance)) wire.isSilent = true;
+    if (silenceChance > 0 && this.#random.chance(silenceChance)) {
+      wire.isSilent = true;
+      this.disturbedUntil = Math.max(this.disturbedUntil, this.world.now + silenceNoticedMs);
+    }
     if (!wire.isSilent) send();
   }
 

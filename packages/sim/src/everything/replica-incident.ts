@@ -11,7 +11,11 @@ const hashCheckMs = 5000;
 
 export async function playReplicaFaults(scene: Scene): Promise<void> {
   const { site, random, caller } = scene;
-  if (!(await scene.calm()) || site.replicas.nodes.length === 0) return;
+  if (!(await scene.calm())) return;
+  const disturbedMs = site.cluster.fabric.disturbedUntil - site.world.now;
+  // A connection between voters that has been silent may also cause an election.
+  if (disturbedMs > 0) await site.sleep(disturbedMs + 2 * site.options.electionMs);
+  if (site.replicas.nodes.length === 0) return;
   const probe = new VoterProbe(site.cluster, site.options, { caller, violation: (reason) => site.report(reason) });
   probe.start(site.members);
   if (random.chance(0.6)) await giveWrongValue(scene, random.pick(site.replicas.nodes));
