@@ -24,3 +24,17 @@ test.each([
   found.uploading(".ffffffff-origin-proof-aaaaaaaa", false, 60);
   expect(["dddddddd", "eeeeeeee", "ffffffff"].map((id) => found.has(id))).toEqual([overlaps, false, false]);
 });
+
+test.each([
+  ["could not see", 5, true],
+  ["had seen", 25, false],
+])("a manual backup continues the old history, and sets aside a new one that it %s", (_, startMs, overlaps) => {
+  const found = new BackupOverlaps();
+  found.uploading(full("cccccccc"), false, 1);
+  found.uploading(".aaaaaaaa-origin-proof-cccccccc", false, 10);
+  found.stored(full("aaaaaaaa"), 20);
+  found.uploading(full("cccccccc"), true, startMs);
+  found.uploading(".aaaaaaaa-aside", true, 30);
+  found.uploading(".bbbbbbbb-origin-proof-cccccccc", false, 40);
+  expect(["aaaaaaaa", "bbbbbbbb", "cccccccc"].map((id) => found.has(id))).toEqual([overlaps, overlaps, false]);
+});

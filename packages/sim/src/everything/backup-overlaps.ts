@@ -1,4 +1,4 @@
-/** Finds the histories that a manual backup and a leader have begun in overlapping uploads, so that neither saw the other's. */
+/** Finds the histories that need the operator because a manual backup and a leader's first upload overlapped, and neither saw the other. */
 
 import { isFullBackup } from "./bucket.js";
 
@@ -14,8 +14,13 @@ interface FirstUpload {
 export class BackupOverlaps {
   readonly #byHistory = new Map<string, FirstUpload>();
   #settled: ReadonlySet<string | undefined> = new Set();
+  /** When the last manual backup listed the store before it uploaded its files. */
+  #manualStartMs = Number.POSITIVE_INFINITY;
+  /** A manual backup has continued these histories, and has then set aside a successor that had begun meanwhile. */
+  readonly #outlived = new Set<string | undefined>();
 
   uploading(name: string, isManual: boolean, listedAtMs: number): void {
+    if (isManual) this.#noteManual(name, listedAtMs);
     const history = historyOf(name);
     const lost = /-origin-proof-([0-9a-f]{8})$/.exec(name)?.[1];
     const predecessor = this.#settled.has(lost) ? undefined : lost;
@@ -31,16 +36,24 @@ export class BackupOverlaps {
   /** `set-current` has decided about all histories so far. */
   settle(): void {
     this.#settled = new Set(this.#byHistory.keys());
+    this.#outlived.clear();
   }
 
   /** A history that comes from an undecided one is undecided too. */
   has(history: string): boolean {
     const own = this.#byHistory.get(history);
     if (own === undefined) return false;
-    if (own.predecessor !== undefined && this.has(own.predecessor)) return true;
+    if (own.predecessor !== undefined && (this.#outlived.has(own.predecessor) || this.has(own.predecessor)))
+      return true;
     return [...this.#byHistory.values()].some(
       (other) => other.isManual !== own.isManual && startsBeforeEnd(own, other) && startsBeforeEnd(other, own),
     );
+  }
+
+  #noteManual(name: string, listedAtMs: number): void {
+    if (!name.startsWith(".")) this.#manualStartMs = listedAtMs;
+    const aside = this.#byHistory.get(/^\.([0-9a-f]{8})-aside$/.exec(name)?.[1] ?? "");
+    if (aside?.endMs !== undefined && this.#manualStartMs <= aside.endMs) this.#outlived.add(aside.predecessor);
   }
 }
 
