@@ -128,7 +128,7 @@ export const diagnosisWords = {
       "Put the private key of a --backup-recipient into the --restore-identity-file, or remove that flag.",
     salvage: `No other voter can supply the data, so ${salvageWords.save}. Then ${salvageWords.restore} (docs/operations/corruption.md).`,
     disarmRepaired:
-      'If the member has since logged "repaired the database", or you have run "etcdutl verify --accept-damage", only the alarm is left. In that case disarm it, and skip the other steps:',
+      'If the member has since logged "repaired the database", or you have run "etcdutl verify --accept-damage", disarm the CORRUPT alarm and skip the other steps. After --accept-damage, write the keys that it listed again.',
     useLearner:
       "The only voter may repair itself from a healthy learner, so start any that is down. Go etcd sends no copy: stop such a learner, and start this release on its data directory. Go on only if the voter is still damaged then.",
     compareHashes: "Compare the members' hashes:",

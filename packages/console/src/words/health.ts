@@ -309,7 +309,7 @@ export const healthWords = {
     salvage:
       "没有其他投票成员可以提供数据。请停止所有成员，并对它们的全部数据目录运行 etcdutl salvage。然后在每个成员上恢复它生成的快照；如果备份丢失得更少，则恢复备份（docs/operations/corruption.md）。",
     disarmRepaired:
-      "如果该成员此后已在日志中记录“repaired the database”，或者你已运行“etcdutl verify --accept-damage”，那么只剩下告警。此时请解除告警，并跳过其余步骤：",
+      "如果该成员此后已在日志中记录“repaired the database”，或者你已运行“etcdutl verify --accept-damage”，请解除 CORRUPT 告警，并跳过其余步骤。使用 --accept-damage 之后，请重新写入它列出的键。",
     useLearner:
       "唯一的投票成员可能会从健康的 learner 修复自己，因此请启动已停止的 learner。Go etcd 不会发送副本：请停止这样的 learner，并在它的数据目录上启动本版本。只有此后投票成员仍然损坏，才继续下一步。",
     compareHashes: "比较各成员的哈希：",

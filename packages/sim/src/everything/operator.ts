@@ -196,7 +196,7 @@ export class Operator {
       if (node === undefined) return undefined;
       return async () => site.autoOperator?.replace(node, 100) && "wait";
     }
-    if (/only the alarm is left/.test(text) && site.members.some(isDamaged)) return undefined;
+    if (/has since logged "repaired the database"/.test(text) && site.members.some(isDamaged)) return undefined;
     const changes = commands.filter((command) => /^etcdctl .* (alarm disarm|compaction|defrag)\b/.test(command));
     if (changes.length === 0) return undefined;
     return async () => {
