@@ -175,7 +175,9 @@ test("a follower without room for a snapshot lives, and takes it once there is r
   const flags = [cluster, "--initial-cluster-state=existing"];
   let refusals = 0;
   const onLog = (piece, member) => {
-    if (piece.includes("for a second database") && ++refusals === 2) removeFiller(member);
+    // Either the transfer finds the reserve used, or a commit of the new database is refused before it begins.
+    if (/failed to save incoming database snapshot.*no space left/.test(piece) && ++refusals === 2)
+      removeFiller(member);
   };
   const follower = await start({ mebibytes: 130, fillerMebibytes: 90, holdsWal: true, peerPort, flags, onLog });
   expect(refusals).toBeGreaterThanOrEqual(2);
