@@ -61,6 +61,8 @@ export class Node {
   isReplica = false;
   /** The id under which it last ran. With `--join` it may change. */
   memberId: bigint | undefined;
+  /** It has served clients at some time. Only runs with `--everything` record this. */
+  hasServed = false;
   /** In place of the usual ones, from its next start. */
   flags: Readonly<Record<string, string>> = {};
   /** What its `--cluster-size-file` holds. */

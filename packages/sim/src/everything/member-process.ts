@@ -207,5 +207,6 @@ export class MemberProcess {
     this.#running.log = visible?.entered?.log;
     this.#running.connection = visible?.connection;
     this.node.memberId = visible?.member?.memberId ?? this.node.memberId;
+    this.node.hasServed ||= this.node.serving;
   }
 }

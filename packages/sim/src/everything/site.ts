@@ -349,8 +349,9 @@ export class Site {
     if (isRefusal) this.refusals.set(node, error.message);
     if (
       !isFault &&
-      // The members may have changed since the operator wrote --initial-cluster.
-      !(node.isReplica && node.memberId === undefined && error instanceof BootstrapError) &&
+      // A replica joins at every start until its log has a first record. That fails if no member responds, or if the
+      // members have changed since the operator wrote --initial-cluster.
+      !(node.isReplica && !node.hasServed && error instanceof BootstrapError) &&
       !(isRemoved && this.autoOperator !== undefined) &&
       !(isRefusal && (this.toleratesRefusal || this.staleIds.has(node)))
     )
