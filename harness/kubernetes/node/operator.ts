@@ -199,12 +199,13 @@ export class Operator {
     });
   }
 
-  /** Waits until doctor finds nothing. A test machine's disk may really be slow. */
-  async expectHealthy(): Promise<string> {
+  /** Waits until doctor finds nothing, apart from `accepted` lines. A test machine's disk may really be slow. */
+  async expectHealthy(accepted?: RegExp): Promise<string> {
     const doctor = this.commands(this.#access.credentials ? "/etc/etcd/root/password" : "-- etcdctl doctor\n");
     return this.waitFor("healthy report of doctor", async () => {
       const { output } = await this.attempt(doctor);
-      return /^\[ok\] +size:/m.test(output) && !/^\[(warning|critical)\] +(?!disk| )/m.test(output) && output;
+      const findings = output.match(/^\[(warning|critical)\] +(?!disk| ).*/gm) ?? [];
+      return /^\[ok\] +size:/m.test(output) && findings.every((line) => accepted?.test(line)) && output;
     });
   }
 

@@ -133,7 +133,8 @@ const rollBack: Procedure = async (operator, archives) => {
   await upgradeFromEarlier(operator, archives);
   await operator.step(`roll back to ${archives.earlier.version}`, 3, () => operator.follow("helm rollback etcd 1\n"));
   await expectVersion(operator, archives.earlier.version);
-  await operator.expectHealthy();
+  // Version 1.1 reports a working link as broken for good if a request to a pod's old address times out late.
+  await operator.expectHealthy(/^\[warning\] +members: \S+ has no connection to \S+, although both are running\.$/);
 };
 
 const refusedRollback: Procedure = async (operator, { current }) => {
