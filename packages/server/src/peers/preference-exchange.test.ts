@@ -1,6 +1,14 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { PostRequest } from "../env.js";
-import { decodePreferenceRequest, encodePreferenceResponse, exchangePreference } from "./preference-exchange.js";
+import { PeerRoutes } from "./peer-routes.js";
+import {
+  decodePreferenceRequest,
+  encodePreferenceResponse,
+  exchangePreference,
+  preferenceBytesMax,
+  preferencePath,
+} from "./preference-exchange.js";
+import { FakeRequest } from "./testing/fake-network.js";
 
 const bytesOf = (text: string) => new TextEncoder().encode(text);
 const pauses = new Map([[2n ** 64n - 1n, { version: 3, attempts: 2, remainingMs: -5 }]]);
@@ -33,3 +41,25 @@ test.each(["", "null", "{}", '{"pauses":[null]}', '{"pauses":[{"id":"1","version
   "the request %s is malformed",
   (text) => expect(decodePreferenceRequest(bytesOf(text))).toBeUndefined(),
 );
+
+test.each([
+  ["of the largest size is served", "POST", '{"pauses":[]}'.padEnd(preferenceBytesMax), 200, undefined],
+  [
+    "that is too large is refused, and its connection closes",
+    "POST",
+    '{"pauses":[]}'.padEnd(preferenceBytesMax + 1),
+    400,
+    "close",
+  ],
+  ["that is malformed is refused", "POST", "{}", 400, undefined],
+  ["with another method is refused", "GET", '{"pauses":[]}', 405, undefined],
+])("a request %s", async (_name, method, text, status, connection) => {
+  const respond = vi.fn(() => ({ appliedIndex: 7, hears: [], pauses }));
+  const clock = { now: () => 0, setTimer: () => ({ cancel() {} }) };
+  const member = { memberId: 1n, clusterId: 2n, leader: 0n, onLeaderChange() {}, clock, preferredLeader: { respond } };
+  const served = new FakeRequest(method, preferencePath, {}, bytesOf(text));
+  new PeerRoutes(member, {}, 1000).handle(served);
+  const response = await served.response;
+  expect([response.status, response.headers.connection]).toEqual([status, connection]);
+  expect(respond).toHaveBeenCalledTimes(status === 200 ? 1 : 0);
+});
