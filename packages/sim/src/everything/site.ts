@@ -349,9 +349,8 @@ export class Site {
     if (isRefusal) this.refusals.set(node, error.message);
     if (
       !isFault &&
-      // A replica joins at every start until its log has a first record. That fails if no member responds, or if the
-      // members have changed since the operator wrote --initial-cluster.
-      !(node.isReplica && !node.hasServed && error instanceof BootstrapError) &&
+      // A replica joins at every start until its log has a first record.
+      !(node.isReplica && !node.hasServed && isFailedJoin(error)) &&
       !(isRemoved && this.autoOperator !== undefined) &&
       !(isRefusal && (this.toleratesRefusal || this.staleIds.has(node)))
     )
@@ -362,4 +361,12 @@ export class Site {
       if (node.running === running) this.cluster.crash(node, { losesPower, downMs: restartDelayMs });
     });
   }
+}
+
+/** A join fails if no member responds, or if the members have changed since the operator wrote --initial-cluster. */
+function isFailedJoin({ message }: Error): boolean {
+  // A cluster counts as incompatible if no member responds to the request for its version.
+  return /^(cannot fetch cluster info|incompatible with current running cluster|error validating peerURLs)/.test(
+    message,
+  );
 }
