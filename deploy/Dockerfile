@@ -1,5 +1,5 @@
 # The image of a member, from an unpacked archive of `npm run release`:
-#   docker build --tag etcd-ts:1.2.1-dev --file deploy/Dockerfile .
+#   docker build --tag etcd-ts:1.3.0-dev --file deploy/Dockerfile .
 # For the archive of another architecture, add --platform linux/arm64 or --platform linux/amd64.
 FROM debian:trixie-slim
 COPY . /opt/etcd-ts
