@@ -1,10 +1,14 @@
-/** `npm run generate`: lints proto/, writes the modules in `generatedDirectories` from it, and docs/reference/errors.md from the error table. */
+/**
+ * `npm run generate`: lints proto/, and writes the modules in `generatedDirectories` from it. It also assembles the LZ4
+ * decoder, and writes docs/reference/errors.md from the error table.
+ */
 
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { create, fromBinary } from "@bufbuild/protobuf";
 import { CodeGeneratorRequestSchema, FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
+import { assembleWasm, wasmModulePath } from "./assemble-wasm.js";
 import { plugin } from "./protoc-gen-etcdts/plugin.js";
 
 /** Where the generated modules lie, from the root of the repository, and nothing else. */
@@ -47,10 +51,11 @@ async function main(root: string): Promise<void> {
   const files = generate(root);
   for (const path of generatedFiles(root)) if (!files.has(path)) rmSync(join(root, path));
   for (const [path, content] of files) writeFileSync(join(root, path), content);
+  writeFileSync(join(root, wasmModulePath), await assembleWasm(root));
   // Loaded late: it depends on the built package, which a broken generated file must not keep from being replaced.
   const { errorsPage } = await import("./errors-page.js");
   writeFileSync(join(root, "docs/reference/errors.md"), errorsPage());
-  console.log(`${files.size} files in ${generatedDirectories.join(", ")}, docs/reference/errors.md`);
+  console.log(`${files.size} files in ${generatedDirectories.join(", ")}, ${wasmModulePath}, docs/reference/errors.md`);
 }
 
 if (process.argv[1]?.endsWith("generate.js")) await main(process.cwd());

@@ -145,10 +145,10 @@ describe("a list of keys that were not written together", () => {
   /** Each listed key is written among so many others, which is more than a block holds. */
   const txnPuts = 64;
 
-  // A compressed block is decompressed as a whole, so the second budget is one block for each key.
+  // A compressed leaf is decoded up to the wanted row, so the second budget is one leaf for each key.
   test.each([
     { values: "random", randomPart: valueBytes, checkedBytesMax: 3200, decompressedBytesMax: 0 },
-    { values: "compressible", randomPart: valueBytes / 4, checkedBytesMax: 3800, decompressedBytesMax: 70_000 },
+    { values: "compressible", randomPart: valueBytes / 4, checkedBytesMax: 3800, decompressedBytesMax: 16_384 },
   ])(
     "decodes little for each key with $values values",
     async ({ randomPart, checkedBytesMax, decompressedBytesMax }) => {
@@ -169,7 +169,7 @@ describe("a list of keys that were not written together", () => {
 
       // The restart empties the member's caches.
       const checks = vi.spyOn(damagePorts.codec, "crc32c");
-      const decompressions = vi.spyOn(damagePorts.codec.lz4, "decompress");
+      const decompressions = vi.spyOn(damagePorts.codec.lz4, "decode");
       onTestFinished(() => void vi.restoreAllMocks());
       const reader = await startEtcd(options);
       onTestFinished(() => reader.close());
@@ -179,7 +179,7 @@ describe("a list of keys that were not written together", () => {
       expect(kvs).toHaveLength(listedKeys);
       const perKey = (sizes: number[]) => sizes.reduce((sum, size) => sum + size, 0) / listedKeys;
       const checkedBytes = perKey(checks.mock.calls.map(([, bytes, start = 0, end = bytes.length]) => end - start));
-      const decompressedBytes = perKey(decompressions.mock.calls.map(([, target]) => target.length));
+      const decompressedBytes = perKey(decompressions.mock.calls.map(([, , end]) => end));
       // Every value must be checked, so less would mean that this test no longer sees the reads.
       expect(checkedBytes).toBeGreaterThan(valueBytes);
       expect(checkedBytes).toBeLessThan(checkedBytesMax);

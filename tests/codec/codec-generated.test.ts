@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
+import { assembleWasm, wasmModulePath } from "../../scripts/assemble-wasm.js";
 import { errorsPage } from "../../scripts/errors-page.js";
 import { generate, generatedFiles } from "../../scripts/generate.js";
 
@@ -9,6 +10,10 @@ it("generated modules are those of proto/: run `npm run generate`", () => {
   for (const [path, content] of files) {
     expect(readFileSync(path, "utf8") === content, path).toBe(true);
   }
+});
+
+it("the LZ4 decoder is that of its WebAssembly text: run `npm run generate`", async () => {
+  expect(readFileSync(wasmModulePath, "utf8")).toBe(await assembleWasm(process.cwd()));
 });
 
 it("docs/reference/errors.md is that of the error table: run `npm run generate`", () => {

@@ -74,6 +74,7 @@ export { readConsoleFile } from "./platform/console-files.js";
 export { nodeDigest } from "./platform/encoding/digest.js";
 export { nodeGzip } from "./platform/encoding/gzip.js";
 export { createNodeEnv, damagePorts } from "./platform/env.js";
+export { openLmdbDatabase } from "./platform/lmdb/lmdb-database.js";
 export { endBySignal, flushLogs, killIfLogBlocksExit } from "./platform/log/exit.js";
 export { createNodeLogger } from "./platform/log/logger.js";
 export { printText } from "./platform/log/writers.js";

@@ -18,10 +18,10 @@ test("the backend of a member counts the blocks that it reads, and not those in 
   backend.putRecord(2, 0, false, Uint8Array.of(1));
   backend.sealEntry(1, 1);
   await backend.whenDurable(1);
-  const counts = [0, 1].map(() => {
+  const counts = [0, 1, 2].map(() => {
     const before = backend.blockReads();
     backend.getRecord(2, 0);
     return backend.blockReads() - before;
   });
-  expect(counts).toEqual([1, 0]);
+  expect(counts).toEqual([0.25, 1, 0]);
 });

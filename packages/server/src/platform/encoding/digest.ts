@@ -17,7 +17,9 @@ export const nodeDigest: Digest = {
     const hash = createHash("sha256");
     return { update: (bytes) => void hash.update(bytes), finish: () => new Uint8Array(hash.digest()) };
   },
-  crc32c: (crc: number, bytes: Uint8Array, start = 0, end = bytes.length) =>
-    (end - start < nativeCrcBytesMin ? undefined : native()?.crc32c(bytes.subarray(start, end), crc)) ??
-    crc32c(crc, bytes, start, end),
+  crc32c(crc: number, bytes: Uint8Array, start = 0, end = bytes.length) {
+    if (end - start < nativeCrcBytesMin) return crc32c(crc, bytes, start, end);
+    const part = start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end);
+    return native()?.crc32c(part, crc) ?? crc32c(crc, bytes, start, end);
+  },
 };

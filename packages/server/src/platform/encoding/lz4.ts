@@ -1,35 +1,25 @@
-import type { compressSync, uncompressSync } from "lz4-napi";
+/** The codec of blocks on Node. `lz4-napi` only compresses: it can neither stop at a row nor decode into a given buffer. */
+
+import type { compressSync } from "lz4-napi";
 import type { Codec } from "../../storage/blocks/block.js";
-import { originalSize, portableLz4 } from "../../storage/blocks/lz4.js";
+import { type Lz4, portableLz4 } from "../../storage/blocks/lz4.js";
 import { optionalNative } from "../optional-native.js";
 import { nodeDigest } from "./digest.js";
+import { startWasmDecoder } from "./lz4-wasm.js";
 
-const native = optionalNative<{
-  readonly compressSync: typeof compressSync;
-  readonly uncompressSync: typeof uncompressSync;
-}>("lz4-napi");
+const native = optionalNative<{ readonly compressSync: typeof compressSync }>("lz4-napi");
+let decoder: Lz4["decode"] | undefined;
 
-/** Checksums and LZ4 for blocks, native where the modules load. */
+/** Each part is loaded at its first use, and falls back to JavaScript. */
 export const nodeCodec: Codec = {
   crc32c: nodeDigest.crc32c,
   lz4: {
     compress: (source) =>
       native()?.compressSync(Buffer.from(source.buffer, source.byteOffset, source.length)) ??
       portableLz4.compress(source),
-    // The portable decoder has the last word on damaged input: it keeps the rows before the damage.
-    decompress: (source, target) => decompressNatively(source, target) || portableLz4.decompress(source, target),
+    decode(source, start, end) {
+      decoder ??= startWasmDecoder() ?? portableLz4.decode;
+      return decoder(source, start, end);
+    },
   },
 };
-
-function decompressNatively(source: Uint8Array, target: Uint8Array): boolean {
-  // The module allocates whatever size the input claims.
-  if (originalSize(source) !== target.length) return false;
-  try {
-    const original = native()?.uncompressSync(source);
-    if (original?.length !== target.length) return false;
-    target.set(original);
-    return true;
-  } catch {
-    return false;
-  }
-}

@@ -5,8 +5,6 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { type Database, tableNames } from "../../database.js";
 import { BatchWriter } from "../../storage/backend/batch.js";
-import { portableLz4 } from "../../storage/blocks/lz4.js";
-import { nodeCodec } from "../encoding/lz4.js";
 import { openCheckedLmdb, verifyLmdb } from "./checked-lmdb.js";
 import { openLmdbDatabase } from "./lmdb-database.js";
 
@@ -33,22 +31,6 @@ test("in format 1 the stored checksums are current until a program writes withou
   }
   await write(openLmdbDatabase(directory), 5);
   expect(await verify()).toMatchObject({ stored: "outdated", findings: [] });
-});
-
-test("the native and the portable LZ4 read each other's output", () => {
-  const text = Buffer.from(JSON.stringify(process.versions).repeat(40));
-  for (const source of [text, Buffer.alloc(70_000), randomBytes(3000), Buffer.concat([randomBytes(270), text])]) {
-    for (const length of [0, 1, 12, 13, 15, 19, 274, source.length]) {
-      for (const [from, to] of [
-        [nodeCodec.lz4, portableLz4],
-        [portableLz4, nodeCodec.lz4],
-      ] as const) {
-        const target = Buffer.alloc(length, 1);
-        expect(to.decompress(from.compress(source.subarray(0, length)), target)).toBe(true);
-        expect(target.equals(source.subarray(0, length))).toBe(true);
-      }
-    }
-  }
 });
 
 test("the worker packs rows tightly, and a file that is truncated while open gives an error", async () => {

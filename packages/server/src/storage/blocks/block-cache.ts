@@ -8,20 +8,15 @@ import type { Block, Codec } from "./block.js";
 const segmentBytes = 512 << 10;
 /** What a block is charged at least, which limits the number of objects. */
 const blockBytesMin = 1024;
-/** For the smallest rows. With values of some kilobytes it is a thousand. */
+/** For the smallest rows. With values of some kilobytes it is 250 to 500. */
 const dataBytesPerBranchByte = 128;
 
-/** A smaller leaf costs little more to keep than to read in place. */
-const inPlaceBytesMin = 8 << 10;
+/** Enough for some hundred hot keys. Any other row costs a few microseconds more, whatever the size of the database. */
+const leavesBytesMax = 4 << 20;
 /** How many leaves that were read in place are remembered. */
-const recentLeaves = 256;
-/** What reading a leaf in place costs, as a part of decoding one. */
-const inPlaceCost = 0.25;
-
-/** Reading one such row in place costs little more than using it. */
-const largeRowBytesMin = 1024;
-/** For the hot leaves with large uncompressed rows, and for the leaves that a list is passing through. */
-const largeRowsBytesMax = 2 << 20;
+const recentLeaves = 64;
+/** What reading a row in place costs, as a part of adding its leaf to the cache. */
+const inPlaceCost = { plain: 0.25, compressed: 0.5 };
 
 interface Segment {
   readonly bytes: Uint8Array;
@@ -87,43 +82,35 @@ export class BlockCache {
 export class TreeCache {
   readonly branches: BlockCache = new BlockCache(0);
   readonly #leaves = new BlockCache(0);
-  /** The page cache has the same bytes, so a copy of all of them would gain little. */
-  readonly #largeRows = new BlockCache(0);
   readonly #recentIds = new Float64Array(recentLeaves);
-  #inPlaceReads = 0;
+  #inPlaceCost = 0;
 
   /** See `Backend.blockReads`. */
   get misses(): number {
-    return this.branches.misses + this.#leaves.misses + this.#largeRows.misses + this.#inPlaceReads * inPlaceCost;
+    return this.branches.misses + this.#leaves.misses + this.#inPlaceCost;
   }
 
   /** The result is valid until the next `takeLeaf`. */
   leaf(id: number): Block | undefined {
-    return this.#leaves.get(id) ?? this.#largeRows.get(id);
+    return this.#leaves.get(id);
   }
 
   /**
-   * A leaf that is not cached, ready for its values to be read. Rows lie in the order of their revisions, so a list needs
-   * one row of most leaves. An uncompressed leaf is therefore read in place, and copied only when it is soon needed again.
+   * Returns the block from which to read a leaf that is not cached. Rows lie in the order of their revisions, so a list
+   * needs one row of most leaves. A leaf is therefore read in place, and cached only when it is soon needed again.
    */
   takeLeaf(id: number, stored: Block, codec: Codec): Block {
     const slot = id % recentLeaves;
-    if (!stored.isPlain || stored.bytes.length < inPlaceBytesMin || this.#recentIds[slot] === id) {
-      // A leaf that is evicted has to be needed twice again before it is copied.
-      if (this.#recentIds[slot] === id) this.#recentIds[slot] = 0;
-      const hasLargeRows = stored.isPlain && stored.bytes.length >= stored.count * largeRowBytesMin;
-      return (hasLargeRows ? this.#largeRows : this.#leaves).add(id, stored, codec);
-    }
+    if (this.#recentIds[slot] === id && stored.decodedSize <= segmentBytes) return this.#leaves.add(id, stored, codec);
     this.#recentIds[slot] = id;
-    this.#inPlaceReads++;
+    this.#inPlaceCost += stored.isCompressed ? inPlaceCost.compressed : inPlaceCost.plain;
     return stored;
   }
 
   /** Blocks that were replaced stay until their turn, so a small database would fill a large cache. */
   resize(limitBytes: number, dataBytes: number): void {
-    this.branches.limitBytes = Math.min(limitBytes / 2, dataBytes / dataBytesPerBranchByte + segmentBytes);
-    this.#largeRows.limitBytes = Math.min(limitBytes / 4, largeRowsBytesMax);
-    const restBytes = limitBytes - this.branches.limitBytes - this.#largeRows.limitBytes;
-    this.#leaves.limitBytes = Math.min(restBytes, 2 * dataBytes + segmentBytes);
+    this.#leaves.limitBytes = Math.min(limitBytes / 2, leavesBytesMax, 2 * dataBytes + segmentBytes);
+    const restBytes = limitBytes - this.#leaves.limitBytes;
+    this.branches.limitBytes = Math.min(restBytes, dataBytes / dataBytesPerBranchByte + segmentBytes);
   }
 }

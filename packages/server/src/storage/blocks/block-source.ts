@@ -15,10 +15,12 @@ export interface BlockSource {
   readonly codec: Codec;
 }
 
+const keyBuffer = blockKey(0);
+
 /** The block as it is stored: a view that is valid until the next read of `raw`. Throws `BlockDamage`. */
 export function readBlock({ raw, codec }: BlockSource, table: number, reference: Reference): Block {
   const { id, checksum } = reference;
-  const bytes = raw.get(blocksTable, blockKey(id));
+  const bytes = raw.get(blocksTable, blockKey(id, keyBuffer));
   const block = bytes === undefined ? undefined : new Block(bytes);
   if (block !== undefined && block.checksumAs(id, codec) === checksum) {
     assertDescribes(reference, block);

@@ -38,7 +38,7 @@ export interface Entry {
 const entriesAt = 2;
 const entryBytes = 12;
 
-/** A view of a block's bytes. Unless `isPlain`, the values of a stored leaf are read from the copy that `decodeInto` makes. */
+/** A view of a block's bytes. Unless `isPlain`, the values of a stored leaf are read with `checkedValue` or `decodeInto`. */
 export class Block {
   readonly bytes: Uint8Array;
   readonly count: number;
@@ -64,6 +64,10 @@ export class Block {
     return this.bytes[0] === blockKind.leaf && this.bytes.length === this.decodedSize;
   }
 
+  get isCompressed(): boolean {
+    return this.bytes[0] === blockKind.compressedLeaf;
+  }
+
   /** The bytes of all keys and uncompressed values. */
   get entryBytes(): number {
     return this.decodedSize - this.#keysAt;
@@ -77,7 +81,7 @@ export class Block {
       if (this.#valueAt(position + 1) < this.#valueAt(position)) return false;
       if (position > 0 && this.compare(position - 1, this.key(position)) >= 0) return false;
     }
-    if (this.bytes[0] === blockKind.compressedLeaf) return this.bytes.length <= this.decodedSize;
+    if (this.isCompressed) return this.bytes.length <= this.decodedSize;
     return this.isPlain || (this.isBranch && this.bytes.length === this.decodedSize);
   }
 
@@ -118,6 +122,22 @@ export class Block {
     const seed = this.keyChecksum(position, codec);
     const found = codec.crc32c(seed, this.bytes, this.#valueAt(position), this.#valueAt(position + 1));
     return (found | 0) === this.checksum(position);
+  }
+
+  /**
+   * The value of a row of any leaf, or undefined if it does not match its checksum. A compressed leaf is decoded only up to
+   * that row, and the view is then valid until the codec decodes again.
+   */
+  checkedValue(position: number, codec: Codec): Uint8Array | undefined {
+    const valuesAt = this.#valuesAt;
+    const start = this.#valueAt(position);
+    const end = this.#valueAt(position + 1);
+    let value: Uint8Array;
+    if (this.isCompressed) value = codec.lz4.decode(this.bytes.subarray(valuesAt), start - valuesAt, end - valuesAt);
+    else if (end <= this.bytes.length) value = this.bytes.subarray(start, end);
+    // A leaf that was cut short must give the same rows as in a scan.
+    else value = this.decodeInto(new Uint8Array(this.decodedSize), codec).value(position);
+    return (codec.crc32c(this.keyChecksum(position, codec), value) | 0) === this.checksum(position) ? value : undefined;
   }
 
   /** Only a branch has references. */
@@ -183,9 +203,10 @@ export class Block {
    * zeros, and so fail their checksums.
    */
   decodeInto(target: Uint8Array, { lz4 }: Codec): Block {
-    if (this.bytes[0] === blockKind.compressedLeaf) {
+    if (this.isCompressed) {
       target.set(this.bytes.subarray(0, this.#valuesAt));
-      lz4.decompress(this.bytes.subarray(this.#valuesAt), target.subarray(this.#valuesAt));
+      target[0] = blockKind.leaf;
+      target.set(lz4.decode(this.bytes.subarray(this.#valuesAt), 0, target.length - this.#valuesAt), this.#valuesAt);
     } else {
       target.set(this.bytes.subarray(0, target.length));
       target.fill(0, this.bytes.length);

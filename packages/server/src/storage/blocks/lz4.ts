@@ -1,22 +1,25 @@
 /**
- * LZ4 in JavaScript, for the simulator and for platforms without the native module. Both read each other's output: the
- * size of the original as a little-endian u32, then one LZ4 block.
+ * LZ4 in JavaScript, for the simulator and for platforms without the native module or WebAssembly. All use one format:
+ * the size of the original as a little-endian u32, then one LZ4 block.
  *
  * Source: "LZ4 Block Format Description" (lz4_Block_format.md).
  */
 
+import { BlockBuffer } from "./block-buffer.js";
+
 export interface Lz4 {
   compress(source: Uint8Array): Uint8Array;
   /**
-   * Fills `target`, which has the size of the original. Any `source` is safe. False when it is not valid: `target` then
-   * holds what could be decoded, followed by zeros.
+   * Returns bytes [start, end) of the original, and decodes nothing after them. The view is valid until the next call. Any
+   * `source` is safe: what cannot be decoded becomes zeros, so the caller must check the result.
    */
-  decompress(source: Uint8Array, target: Uint8Array): boolean;
+  decode(source: Uint8Array, start: number, end: number): Uint8Array;
 }
 
-export const portableLz4: Lz4 = { compress, decompress };
+export const portableLz4: Lz4 = { compress, decode };
 
-const sizeBytes = 4;
+/** The block begins after the size, which the decoders do not need. */
+export const sizeBytes = 4;
 const matchBytesMin = 4;
 const offsetMax = 0xffff;
 /** The format requires that the last match begins 12 bytes before the end, and that the last 5 bytes are literals. */
@@ -30,10 +33,7 @@ const longCopyBytes = 96;
 /** A short copy moves this much at a time, and so may write beyond its end. */
 const strideBytes = 8;
 
-/** The size that `compress` has put in front. */
-export function originalSize(compressed: Uint8Array): number {
-  return compressed.length < sizeBytes ? -1 : wordAt(compressed, 0) >>> 0;
-}
+const output = new BlockBuffer();
 
 function compress(source: Uint8Array): Uint8Array {
   const target = new Uint8Array(sizeBytes + source.length + Math.ceil(source.length / 255) + 16);
@@ -79,37 +79,42 @@ function writeLongLength(length: number, target: Uint8Array, start: number): num
   return at;
 }
 
-function decompress(source: Uint8Array, target: Uint8Array): boolean {
+function decode(source: Uint8Array, start: number, end: number): Uint8Array {
+  const target = output.take(end);
+  return target.fill(0, decodeInto(source, target)).subarray(start);
+}
+
+/** Stops at the end of `target`, or at damage. Returns how many bytes it has decoded. */
+function decodeInto(source: Uint8Array, target: Uint8Array): number {
   const from = new DataView(source.buffer, source.byteOffset, source.length);
   const to = new DataView(target.buffer, target.byteOffset, target.length);
   let out = 0;
   let at = sizeBytes;
-  while (at < source.length) {
+  while (at < source.length && out < target.length) {
     const token = source[at++] as number;
     let literals = token >>> 4;
     for (let byte = literals === continued ? 255 : 0; byte === 255; literals += byte) byte = source[at++] ?? 0;
-    if (at + literals > source.length || out + literals > target.length) break;
+    if (at + literals > source.length) break;
+    literals = Math.min(literals, target.length - out);
     const hasRoom = at + literals + strideBytes <= source.length && out + literals + strideBytes <= target.length;
     if (literals < longCopyBytes && hasRoom) copyWords(from, at, to, out, literals);
     else target.set(source.subarray(at, at + literals), out);
     at += literals;
     out += literals;
-    if (out === target.length) return true;
 
     const offset = (source[at] ?? 0) | ((source[at + 1] ?? 0) << 8);
     at += 2;
     let length = token & continued;
     for (let byte = length === continued ? 255 : 0; byte === 255; length += byte) byte = source[at++] ?? 0;
-    const end = out + length + matchBytesMin;
-    if (offset === 0 || offset > out || end > target.length) break;
+    const end = Math.min(out + length + matchBytesMin, target.length);
+    if (offset === 0 || offset > out || at > source.length) break;
     // A match may overlap the bytes that it produces.
     if (length >= longCopyBytes && end - offset <= out) target.copyWithin(out, out - offset, end - offset);
     else if (offset >= 4 && end + strideBytes <= target.length) copyWords(to, out - offset, to, out, end - out);
     else for (let i = out; i < end; i++) target[i] = target[i - offset] as number;
     out = end;
   }
-  target.fill(0, out);
-  return false;
+  return out;
 }
 
 function copyWords(from: DataView, at: number, to: DataView, out: number, length: number): void {

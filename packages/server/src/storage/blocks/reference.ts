@@ -4,7 +4,7 @@
  *     u48 id, i32 checksum, u8 entries, u48 rows, u48 bytes, i32 sum, i32 weighted, then one u8 for each deleted row
  */
 
-import { assert, emptyBytes } from "@etcd-ts/api";
+import { assert } from "@etcd-ts/api";
 import type { RowDigest } from "../../database.js";
 import { int32At, setInt32, setUint48, uint48At } from "./fields.js";
 
@@ -19,10 +19,11 @@ export interface Reference extends RowDigest {
   /** The size of keys and values, uncompressed. */
   readonly bytes: number;
   /** Positions of the rows that a leaf still holds although they are deleted. */
-  readonly deleted: Uint8Array;
+  readonly deleted: readonly number[];
 }
 
 const fixedBytes = 31;
+const noPositions: readonly number[] = [];
 
 export function encodeReference(reference: Reference): Uint8Array {
   assert(reference.rows > 0, "no block is kept without a row");
@@ -52,8 +53,14 @@ export function decodeReference(bytes: Uint8Array, start: number, end: number): 
     bytes: uint48At(bytes, start + 17),
     sum: int32At(bytes, start + 23),
     weighted: int32At(bytes, start + 27),
-    deleted: end - start === fixedBytes ? emptyBytes : bytes.slice(start + fixedBytes, end),
+    deleted: end - start === fixedBytes ? noPositions : positionsIn(bytes, start + fixedBytes, end),
   };
+}
+
+function positionsIn(bytes: Uint8Array, start: number, end: number): readonly number[] {
+  const positions: number[] = [];
+  for (let at = start; at < end; at++) positions.push(bytes[at] as number);
+  return positions;
 }
 
 export function isDeleted({ deleted }: Reference, position: number): boolean {

@@ -22,8 +22,7 @@ export const rootTable = 1;
 export const rootKey: Uint8Array = bytesFromLatin1("root");
 
 /** The key of a block in the table `blocks`. Ids ascend, so new blocks are appended. */
-export function blockKey(id: number): Uint8Array {
-  const key = new Uint8Array(8);
+export function blockKey(id: number, key: Uint8Array = new Uint8Array(8)): Uint8Array {
   writeUint64(key, 0, id);
   return key;
 }

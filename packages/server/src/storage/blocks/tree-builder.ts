@@ -3,7 +3,7 @@
  * one unfinished block for each level, and stores a block when it is full or when a subtree follows it.
  */
 
-import { assert, compareBytes, emptyBytes } from "@etcd-ts/api";
+import { assert, compareBytes } from "@etcd-ts/api";
 import { TableDigest } from "../checksums/table-digest.js";
 import { assertDescribes, type Block, blockKind, type Codec, type Entry, encodeBlock } from "./block.js";
 import { BlockBuffer } from "./block-buffer.js";
@@ -12,8 +12,10 @@ import type { Tree } from "./root.js";
 
 /** How blocks are cut. Readers take any cut, so these may change without a new format. */
 export interface BlockLimits {
-  /** The most bytes of keys and values before compression, unless the leaf has one row. LZ4 looks back 64 KiB. */
+  /** The most bytes of keys and values that are collected, unless they are one row. If they do not compress, they make two leaves. */
   readonly leafBytes: number;
+  /** Where a leaf ends whose values compress, because a read decodes the rows before its own. See `endsCompressedLeaf`. */
+  readonly compressedLeafBytes: number;
   /** At most 224, so that a reference with its deleted rows fits into the root. */
   readonly leafRows: number;
   /** 2 to 255. */
@@ -24,10 +26,16 @@ export interface BlockLimits {
 
 export const blockLimits: BlockLimits = {
   leafBytes: 64 << 10,
+  compressedLeafBytes: 16 << 10,
   leafRows: 128,
   branchEntries: 62,
   compressedBytesMin: 2048,
 };
+
+/** Whether a compressed leaf of `bytes` ends before a row of `nextBytes`. Less than half a leaf would waste much of its page. */
+export function endsCompressedLeaf({ compressedLeafBytes }: BlockLimits, bytes: number, nextBytes: number): boolean {
+  return bytes + nextBytes > compressedLeafBytes && bytes * 2 >= compressedLeafBytes;
+}
 
 export interface Subtree {
   /** No key in it is smaller, and every key before it is. */
@@ -39,6 +47,8 @@ export interface Subtree {
 export type StoreBlock = (bytes: Uint8Array) => number;
 
 type BlockSize = Pick<Reference, "entries" | "rows" | "bytes">;
+
+type LeafKind = Pick<Block, "isPlain">;
 
 const pageBytes = 4096;
 /** This covers LMDB's header of a large value, and the header of a leaf with one row. */
@@ -53,6 +63,8 @@ export class TreeBuilder {
   readonly #store: StoreBlock;
   #rows: Entry[] = [];
   #rowBytes = 0;
+  /** Whether the first of these rows were enough for a compressed leaf, but did not compress. */
+  #isIncompressible = false;
   /** By height: the subtrees that have no parent yet. */
   readonly #levels: Subtree[][] = [];
   /** The key of the row or subtree that was added last. */
@@ -69,6 +81,8 @@ export class TreeBuilder {
     this.#advanceTo(row.key);
     const size = row.key.length + row.value.length;
     if (this.#rows.length >= this.#limits.leafRows || this.#rowBytes + size > this.#limits.leafBytes) this.#endLeaf();
+    else if (!this.#isIncompressible && endsCompressedLeaf(this.#limits, this.#rowBytes, size))
+      this.#endIfCompressible();
     this.#rows.push(row);
     this.#rowBytes += size;
   }
@@ -80,7 +94,11 @@ export class TreeBuilder {
   addLeaf(leaf: Block): void {
     const { leafRows, leafBytes } = this.#limits;
     const size = { entries: leaf.count, rows: leaf.count, bytes: leaf.entryBytes };
-    const isTooLarge = size.rows > leafRows || (size.rows > 1 && size.bytes > leafBytes);
+    const lastBytes = leaf.size(leaf.count - 1);
+    const isTooLarge =
+      size.rows > leafRows ||
+      (size.rows > 1 && size.bytes > leafBytes) ||
+      (leaf.isCompressed && endsCompressedLeaf(this.#limits, size.bytes - lastBytes, lastBytes));
     if (isTooLarge || this.isSmall(size, 1, leaf) || this.canAbsorb(size, 1, leaf)) {
       const decoded = leaf.isPlain ? leaf : leaf.decodeInto(new Uint8Array(leaf.decodedSize), this.#codec);
       for (let position = 0; position < leaf.count; position++) this.addRow(decoded.entry(position));
@@ -99,13 +117,10 @@ export class TreeBuilder {
     this.#push(subtree, height);
   }
 
-  /**
-   * Whether the unfinished block of that height is less than half full and has room for the entries of `next`. A leaf
-   * of values that do not compress has half the room, since a larger one would be split again.
-   */
-  canAbsorb(next: BlockSize, height: number, { isPlain }: { readonly isPlain: boolean }): boolean {
+  /** Whether the unfinished block of that height is less than half full and has room for the entries of `next`. */
+  canAbsorb(next: BlockSize, height: number, kind: LeafKind): boolean {
     const { leafRows, branchEntries } = this.#limits;
-    const leafBytes = this.#limits.leafBytes / (isPlain ? 2 : 1);
+    const leafBytes = this.#roomOf(kind);
     if (height > 1) {
       // One more for the blocks that are unfinished below.
       const count = this.#level(height - 1).length;
@@ -117,9 +132,9 @@ export class TreeBuilder {
   }
 
   /** Whether a block of that height fills a quarter of its room at most. */
-  isSmall({ entries, rows, bytes }: BlockSize, height: number, { isPlain }: { readonly isPlain: boolean }): boolean {
-    const { leafRows, leafBytes, branchEntries } = this.#limits;
-    return height > 1 ? entries * 4 <= branchEntries : rows * 4 <= leafRows && bytes * (isPlain ? 8 : 4) <= leafBytes;
+  isSmall({ entries, rows, bytes }: BlockSize, height: number, kind: LeafKind): boolean {
+    const { leafRows, branchEntries } = this.#limits;
+    return height > 1 ? entries * 4 <= branchEntries : rows * 4 <= leafRows && bytes * 4 <= this.#roomOf(kind);
   }
 
   /** Undefined when the table is empty. */
@@ -139,21 +154,42 @@ export class TreeBuilder {
     this.#lastKey = key;
   }
 
+  #roomOf({ isPlain }: LeafKind): number {
+    return isPlain ? this.#limits.leafBytes / 2 : this.#limits.compressedLeafBytes;
+  }
+
+  #endIfCompressible(): void {
+    const leaf = encodeBlock(blockKind.leaf, this.#rows, allocate).compress(this.#codec);
+    if (leaf === undefined || exceedsItsRows(leaf)) this.#isIncompressible = true;
+    else {
+      this.#clearRows();
+      this.#storeLeaf(leaf);
+    }
+  }
+
+  #clearRows(): void {
+    this.#rows = [];
+    this.#rowBytes = 0;
+    this.#isIncompressible = false;
+  }
+
   #endLeaf(): void {
     const rows = this.#rows;
     const bytes = this.#rowBytes;
     if (rows.length === 0) return;
-    this.#rows = [];
-    this.#rowBytes = 0;
-    const plain = encodeBlock(blockKind.leaf, rows, allocate);
-    const compressed = bytes < this.#limits.compressedBytesMin ? undefined : plain.compress(this.#codec);
-    if (compressed !== undefined || rows.length === 1) return this.#storeLeaf(compressed ?? plain);
+    const mayCompress = !this.#isIncompressible && bytes >= this.#limits.compressedBytesMin;
+    this.#clearRows();
+    if (mayCompress || rows.length === 1) {
+      const plain = encodeBlock(blockKind.leaf, rows, allocate);
+      const compressed = mayCompress ? plain.compress(this.#codec) : undefined;
+      if (compressed !== undefined || rows.length === 1) return this.#storeLeaf(compressed ?? plain);
+    }
     if (rows.every(fillsOwnPages)) {
       // Deleting one of them then rewrites no other, and frees pages that the next of its size can take.
       for (const row of rows) this.#storeLeaf(encodeBlock(blockKind.leaf, [row], allocate));
       return;
     }
-    if (bytes * 2 <= this.#limits.leafBytes) return this.#storeLeaf(plain);
+    if (bytes * 2 <= this.#limits.leafBytes) return this.#storeLeaf(encodeBlock(blockKind.leaf, rows, allocate));
     // Without compression a large block gains nothing, and a point read copies all of it.
     const middle = Math.ceil(rows.length / 2);
     for (const half of [rows.slice(0, middle), rows.slice(middle)]) {
@@ -187,7 +223,7 @@ export class TreeBuilder {
     assert(block.isWellFormed(), "a new block has ascending keys and the size that its header gives");
     const id = this.#store(block.bytes);
     const checksum = block.checksumAs(id, this.#codec) as number;
-    const reference = { id, checksum, entries: block.count, rows, bytes, sum, weighted, deleted: emptyBytes };
+    const reference = { id, checksum, entries: block.count, rows, bytes, sum, weighted, deleted: [] };
     assertDescribes(reference, block);
     return { key: block.key(0).slice(), reference };
   }
@@ -201,6 +237,12 @@ export class TreeBuilder {
     while (this.#levels.length <= height) this.#levels.push([]);
     return this.#levels[height] as Subtree[];
   }
+}
+
+/** Whether the whole pages of a compressed leaf take more than its rows. A larger, uncompressed leaf then wastes less. */
+function exceedsItsRows({ bytes, decodedSize }: Block): boolean {
+  const pages = Math.ceil((leafOverheadBytes + bytes.length) / pageBytes);
+  return pages > 1 && pages * pageBytes > decodedSize;
 }
 
 /** Whether a leaf of only this row would take several pages, and leave no more than an eighth of them unused. */

@@ -221,7 +221,8 @@ export class TreeReader {
   }
 
   #checkedValue(table: number, leaf: Block, position: number): Uint8Array {
-    if (leaf.isIntact(position, this.#source.codec)) return leaf.value(position);
+    const value = leaf.checkedValue(position, this.#source.codec);
+    if (value !== undefined) return value;
     throw new BlockDamage(`${describeRow(table, leaf.key(position))} does not match its checksum`);
   }
 }

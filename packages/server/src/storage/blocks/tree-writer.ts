@@ -14,7 +14,7 @@ import { Changes } from "./changes.js";
 import { isDeleted, type Reference } from "./reference.js";
 import { type Removal, writeRemoval } from "./retired-blocks.js";
 import { blockKey, blocksTable, dataBytes, encodeRoot, type Root, rootKey, rootTable, type Tree } from "./root.js";
-import { type BlockLimits, blockLimits, type Subtree, TreeBuilder } from "./tree-builder.js";
+import { type BlockLimits, blockLimits, endsCompressedLeaf, type Subtree, TreeBuilder } from "./tree-builder.js";
 
 export interface WrittenBlocks {
   /** For one transaction of the raw database; it includes the new root, unless that is staged. */
@@ -192,6 +192,7 @@ class TreeUpdate {
     const { changes, limits } = this.#parts;
     const value = changes.value(lo);
     if (value === undefined || leaf.compare(leaf.count - 1, changes.key(lo)) >= 0) return false;
+    if (leaf.isCompressed && endsCompressedLeaf(limits, leaf.entryBytes, value.length)) return true;
     return leaf.count >= limits.leafRows || leaf.decodedSize + value.length > limits.leafBytes;
   }
 
@@ -211,7 +212,7 @@ class TreeUpdate {
       bytes -= leaf.size(position);
     }
     const { rows, sum, weighted } = digest;
-    return { ...reference, rows, bytes, sum, weighted, deleted: Uint8Array.from(deleted) };
+    return { ...reference, rows, bytes, sum, weighted, deleted };
   }
 
   /** A row that stays keeps its stored checksum, whatever its value is by now. */

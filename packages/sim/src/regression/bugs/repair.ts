@@ -29,7 +29,7 @@ export const repairBugs: readonly Bug[] = [
     history: "our own: a value whose bytes have changed on disk is served",
     file: "server/src/storage/blocks/tree-reader.ts",
     find: "? undefined : this.#checkedValue(table, leaf, position);",
-    replace: "? undefined : leaf.value(position);",
+    replace: "? undefined : leaf.decodeInto(new Uint8Array(leaf.decodedSize), this.#source.codec).value(position);",
     replay: { seed: 2, overrides: { ...damaged, faultIntervalMs: 100 } },
   },
   {

@@ -8,7 +8,13 @@ import type { BlockMap, ReadTransaction } from "../block-map.js";
 import type { BlockLimits } from "../tree-builder.js";
 
 export const table = 6;
-export const tiny: BlockLimits = { leafBytes: 300, leafRows: 8, branchEntries: 4, compressedBytesMin: 40 };
+export const tiny: BlockLimits = {
+  leafBytes: 300,
+  compressedLeafBytes: 200,
+  leafRows: 8,
+  branchEntries: 4,
+  compressedBytesMin: 40,
+};
 
 /** Blocks that a test can damage. Like LMDB's, its reads see a commit before the promise resolves. */
 export class Store implements BlockMap {
