@@ -1,10 +1,12 @@
 /** Runs a program in control groups with a container's limits. It needs Linux, and the right to create groups. */
 
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 
 export interface ContainerLimits {
-  readonly cores: number;
+  /** Default: all. */
+  readonly cores?: number;
   readonly memoryBytes: number;
 }
 
@@ -19,7 +21,7 @@ const root = "/sys/fs/cgroup";
 /** The period of Docker and Kubernetes. */
 const periodUs = 100_000;
 
-export function createContainer({ cores, memoryBytes }: ContainerLimits): Container {
+export function createContainer({ cores = availableParallelism(), memoryBytes }: ContainerLimits): Container {
   const name = `etcd-bench-${process.pid}`;
   const quotaUs = Math.round(cores * periodUs);
   // In version 2 a group with processes cannot have limited children, so the new group is not below this process's.

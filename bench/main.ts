@@ -21,8 +21,13 @@
  *   --greedy-scale F multiplies the callers, keys, watchers and waiters of the rows "fairness", which run once (1)
  *   --no-ceiling     leaves out the generator's own rate against the null server
  *
- * `--only ordinary` measures the load of a small Kubernetes; it needs Go. Its parts are ordinary-start, ordinary-steady (five
- * and a half minutes for each run and server), ordinary-container (needs root) and ordinary-messages (needs `ss`).
+ * `--only ordinary` measures the load of a small Kubernetes; it needs Go. Its parts are ordinary-pods, ordinary-random,
+ * ordinary-container (needs root) and ordinary-messages (needs `ss`).
+ *
+ *   --warm-minutes N  how long the first two run before their warm period (5); with 0 they measure only the start
+ *
+ * `--only real-values` measures lists, gets and puts of values that compress, on one member; it needs Go and root. Its parts
+ * end in -pods, -3k, -1k, -256 and -puts.
  *
  * `--only cluster-writes` measures puts through etcd's Go client and all endpoints of three members; it needs Go. Each run
  * starts a new cluster, and `--seconds` is the time that is measured after the first 20 s.
@@ -37,8 +42,9 @@
  *                     A million values of 2 kB, which are written once for all of: list (200 000 keys in pages), cached
  *                     (the mixed load of large/driver.ts), cold (that load after a restart, with the file not cached).
  *                     cold-15k: cold with 600 000 values of 15 kB. cold-cluster: cold on three members, with elections
- *                     and late heartbeats. cluster: restarts, a kill, a new member, defragmentation and a backup.
- *                     Its steps are also the rows rolling, kill, replace, defragment and snapshot
+ *                     and late heartbeats. cluster: restarts, a kill, a new member, defragmentation, a backup and lists,
+ *                     with the data pods or random. Its steps are also the rows rolling, kill, replace, defragment, snapshot,
+ *                     list-all and list-cold
  *   --size GB         of keys and values (1, or as given above)
  *   --history         half of that size is history
  *   --seconds N       a tenth of the time under load
@@ -61,6 +67,7 @@ import { isLarge, measureLarge } from "./large/measure.js";
 import { mountSlowDisk } from "./large/slow-disk.js";
 import { measureOrdinary } from "./ordinary.js";
 import { measureQuiet } from "./quiet.js";
+import { measureRealValues } from "./real-values.js";
 import { measureReplica } from "./replica.js";
 import { type Group, groups, type Row } from "./rows.js";
 import { measureSdk, sdkRowNames } from "./sdk.js";
@@ -110,6 +117,7 @@ const { values } = parseArgs({
     "greedy-scale": { type: "string", default: "1" },
     "no-peer": { type: "boolean", default: false },
     size: { type: "string" },
+    "warm-minutes": { type: "string", default: "5" },
     history: { type: "boolean", default: false },
     alone: { type: "boolean", default: false },
     "no-ceiling": { type: "boolean", default: false },
@@ -157,7 +165,8 @@ if (large.length > 0) {
   const size = { gigabytes, history: values.history, loadSeconds: options.seconds * 10 };
   lines.push(...(await measureLarge({ ...options, ...size, only: large })));
 }
-await measureOrdinary(options, isWanted, add);
+await measureRealValues(options, isWanted, add);
+await measureOrdinary({ ...options, warmMinutes: Number(values["warm-minutes"]) }, isWanted, add);
 for (const group of groups) {
   const rows = group.rows.filter((row) => isWanted(row.name, group.name));
   if (rows.length > 0) await measureGroup(group, rows);
@@ -215,7 +224,8 @@ function add(measured: readonly Line[]): void {
   lines.push(...measured);
   for (const { name, ratio, previous } of measured) {
     if (!Number.isNaN(ratio)) progress(`  ${name}: ${ratio.toFixed(2)}`);
-    if (previous !== undefined) progress(`  ${name}, to the previous release: ${previous.ratio.toFixed(2)}`);
+    if (previous !== undefined && !Number.isNaN(previous.ratio))
+      progress(`  ${name}, to the previous release: ${previous.ratio.toFixed(2)}`);
   }
 }
 

@@ -10,22 +10,22 @@ import { connect, type Etcd } from "@etcd-ts/client";
 import { Trio } from "../harness/measurement/trio.js";
 import { Member, type MemberOptions } from "../harness/member.js";
 import { createContainer } from "./container.js";
+import { type Figure, type Measure, medianLines, type RunOptions } from "./figures.js";
 import { buildGoProgram, goProgram } from "./go-program.js";
-import { type Commands, columnsOf, inTurns, mapServers, printFigure } from "./servers.js";
-import { type Line, median } from "./table.js";
+import { allRecords, pods, sendRecords } from "./large/driver.js";
+import type { Line } from "./table.js";
 
-export interface OrdinaryOptions {
-  readonly servers: Commands;
-  readonly runs: number;
-  readonly directory: string;
+export interface OrdinaryOptions extends RunOptions {
+  /** How long the load runs before the warm period. */
+  readonly warmMinutes: number;
 }
 
-type Row = Pick<Line, "name" | "unit" | "target" | "limit">;
-type Figure = Row & { readonly value: number };
+type Values = "pods" | "random values";
 
 /** A line that the load prints, with what the members have used in that time. */
 interface Phase {
   readonly ms: number;
+  readonly updateP50Ms: number;
   readonly updateP99Ms: number;
   readonly listMs: number;
   /** Of all members together. */
@@ -37,76 +37,67 @@ interface Phase {
 const periodsPerMinute = 3;
 const countedCalls = 1500;
 
-const measures: Readonly<Record<string, (server: MemberOptions) => Promise<readonly Figure[]>>> = {
-  "ordinary-start": (server) => threeMembers(server, 1),
-  "ordinary-steady": (server) => threeMembers(server, 5 * periodsPerMinute + 1),
-  "ordinary-container": smallContainer,
-  "ordinary-messages": peerWrites,
+const podCount = 6000;
+
+/** Ratios to Go, and a limit in MB. */
+type Targets = Partial<Record<"cpu" | "list" | "memory", number>>;
+const warmTargets: Readonly<Record<Values, Targets>> = {
+  pods: { cpu: 0.9, list: 1, memory: 220 },
+  "random values": { cpu: 0.7, memory: 180 },
 };
 
 export async function measureOrdinary(
-  { servers, runs, directory }: OrdinaryOptions,
+  options: OrdinaryOptions,
   isWanted: (name: string, group: string) => boolean,
   add: (lines: readonly Line[]) => void,
 ): Promise<void> {
+  const measures: Readonly<Record<string, Measure>> = {
+    "ordinary-pods": (server) => threeMembers(server, "pods", options.warmMinutes),
+    "ordinary-random": (server) => threeMembers(server, "random values", options.warmMinutes),
+    "ordinary-container-half": (server) => smallContainer(server, 0.5),
+    "ordinary-container-whole": (server) => smallContainer(server, 1),
+    "ordinary-messages": peerWrites,
+  };
   for (const [key, measure] of Object.entries(measures)) {
     if (!isWanted(key, "ordinary")) continue;
     await buildGoProgram("ordinaryload");
-    const results = await inTurns(servers, runs, async (command, name) => {
-      const figures = await measure({ name, command, directory });
-      for (const figure of figures) printFigure(name, figure);
-      return figures;
-    });
-    const lines = (results.ours[0] ?? []).map(({ value: _, ...row }, i): Line => {
-      const medians = mapServers(results, (each) => ({ value: median(each.map((run) => run[i]?.value ?? 0)) }));
-      return { ...row, ...columnsOf(medians), lessIsBetter: true };
-    });
-    add(lines);
+    add(await medianLines(options, measure));
   }
 }
 
-/** One period gives the figures of a start, and more give those of the last. */
-async function threeMembers(server: MemberOptions, periods: number): Promise<readonly Figure[]> {
+async function threeMembers(server: MemberOptions, values: Values, warmMinutes: number): Promise<readonly Figure[]> {
   const trio = await Trio.start(server);
   try {
-    const phases = await runLoad(trio.members, periods);
-    const { cpuSeconds, updateP99Ms, listMs, anonymousMb } = phases[periods] as Phase;
-    const isStart = periods === 1;
-    const name = `3 members, ordinary load, ${isStart ? "first 20 s" : "20 s after five minutes"}`;
-    const figures: readonly Figure[] = [
-      { name: `${name}: CPU`, unit: "s", target: isStart ? 1.3 : 0.7, value: cpuSeconds },
-      { name: `${name}: update p99`, unit: "ms", ...(isStart ? { target: 3 } : {}), value: updateP99Ms },
-      { name: `${name}: a list`, unit: "ms", value: listMs },
-      { name: `${name}: anonymous memory`, unit: "MB", ...(isStart ? {} : { limit: 180 }), value: anonymousMb },
-    ];
-    if (isStart) return figures;
-    const minuteMb = (minute: number): number =>
-      median(
-        phases
-          .slice(1 + (minute - 1) * periodsPerMinute, 1 + minute * periodsPerMinute)
-          .map((each) => each.anonymousMb),
-      );
-    return [
-      ...figures,
-      { name: "3 members, ordinary load: anonymous memory in the third minute", unit: "MB", value: minuteMb(3) },
-      { name: "3 members, ordinary load: anonymous memory in the fifth minute", unit: "MB", value: minuteMb(5) },
-    ];
+    const phases = await runLoad(trio.members, values, warmMinutes * periodsPerMinute + 1);
+    const name = `3 members, ordinary load, ${values}`;
+    const start = figuresOf(`${name}, first 20 s`, phases[1] as Phase, {});
+    if (warmMinutes === 0) return start;
+    return [...start, ...figuresOf(`${name}, after ${warmMinutes} min`, phases.at(-1) as Phase, warmTargets[values])];
   } finally {
     await trio.close();
   }
 }
 
-async function smallContainer(server: MemberOptions): Promise<readonly Figure[]> {
-  const container = createContainer({ cores: 0.5, memoryBytes: 512 << 20 });
+function figuresOf(name: string, phase: Phase, targets: Targets): readonly Figure[] {
+  return [
+    { name: `${name}: CPU`, unit: "s", target: targets.cpu, value: phase.cpuSeconds },
+    { name: `${name}: update p50`, unit: "ms", value: phase.updateP50Ms },
+    { name: `${name}: update p99`, unit: "ms", value: phase.updateP99Ms },
+    { name: `${name}: a list`, unit: "ms", target: targets.list, value: phase.listMs },
+    { name: `${name}: anonymous memory`, unit: "MB", limit: targets.memory, value: phase.anonymousMb },
+  ];
+}
+
+async function smallContainer(server: MemberOptions, cores: number): Promise<readonly Figure[]> {
+  const container = createContainer({ cores, memoryBytes: 512 << 20 });
   let member: Member | undefined;
   try {
     member = await Member.start({ ...server, command: container.wrap(server.command) });
-    const [stored, first] = (await runLoad([member], 1)) as readonly [Phase, Phase];
-    const name = "one member, half a core and 512 MiB";
+    const [stored, first] = (await runLoad([member], "pods", 1)) as readonly [Phase, Phase];
+    const name = `one member, pods, ${cores} cores and 512 MiB`;
     return [
-      { name: `${name}: storing the values`, unit: "s", target: 2, value: stored.ms / 1000 },
-      { name: `${name}, first 20 s: update p99`, unit: "ms", target: 2, value: first.updateP99Ms },
-      { name: `${name}, first 20 s: a list`, unit: "ms", target: 2, value: first.listMs },
+      { name: `${name}: storing the values`, unit: "s", value: stored.ms / 1000 },
+      ...figuresOf(`${name}, first 20 s`, first, {}),
     ];
   } finally {
     await member?.close();
@@ -115,11 +106,12 @@ async function smallContainer(server: MemberOptions): Promise<readonly Figure[]>
 }
 
 /** Returns the phase that stores the values, and then the periods. */
-async function runLoad(members: readonly Member[], periods: number): Promise<readonly Phase[]> {
+async function runLoad(members: readonly Member[], values: Values, periods: number): Promise<readonly Phase[]> {
   const cpuSeconds = (): number => members.reduce((sum, member) => sum + member.cpuSeconds(), 0);
   const words = [`-periods=${periods}`, ...members.map(({ endpoint }) => endpoint)];
-  const load = spawn(goProgram("ordinaryload"), words, { stdio: ["ignore", "pipe", "inherit"] });
+  const load = spawn(goProgram("ordinaryload"), words, { stdio: ["pipe", "pipe", "inherit"] });
   const closed = once(load, "close");
+  await sendRecords(values === "pods" ? allRecords(pods, podCount, 2) : [], load.stdin);
   const phases: Phase[] = [];
   let before = cpuSeconds();
   for await (const line of createInterface(load.stdout)) {

@@ -21,9 +21,9 @@ export interface Line {
   /** An earlier release, and ours divided by it. */
   readonly previous?: Figures & { readonly ratio: number };
   /** For the ratio to the peer. */
-  readonly target?: number;
+  readonly target?: number | undefined;
   /** The most that our own value may be, for a count or a size that does not depend on the machine's speed. */
-  readonly limit?: number;
+  readonly limit?: number | undefined;
   /** Whether a lower ratio is the better one. */
   readonly lessIsBetter: boolean;
   /** The generator's own rate against the null server; it must be twice the rate measured. */

@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 import { createCipheriv } from "node:crypto";
 import { once } from "node:events";
-import { Readable } from "node:stream";
+import { Readable, type Writable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { goProgram } from "../go-program.js";
@@ -28,6 +28,10 @@ export interface Driven {
   readonly getP99Ms: number;
   /** What each list took, until its end or its failure. */
   readonly listsMs: readonly number[];
+  /** How often a long list went on at a newer revision. */
+  readonly continued: number;
+  /** Of `saturate`. */
+  readonly callsPerSecond: number;
   readonly ms: number;
 }
 
@@ -36,6 +40,15 @@ export const randomValues: Dataset = randomDataset("random 2 kB values", "/rando
 export const largeValues: Dataset = randomDataset("random 15 kB values", "/large/", 15_000);
 export const smallWrites: Dataset = randomDataset("small writes", "/writes/", 224);
 export const smallKeys: Dataset = randomDataset("small keys", "/small/", 16);
+
+/** Smaller values that compress: the first bytes of each pod. */
+export function podHeads(valueBytes: number): Dataset {
+  const record = (number: number, version: number): Pod => {
+    const { key, value } = pod(number, version);
+    return { key, value: value.subarray(0, valueBytes) };
+  };
+  return { name: `${valueBytes} B of each pod`, prefix: podPrefix, meanBytes: 65 + valueBytes, record };
+}
 
 /** Keys have 45 bytes and come in no order. Values cannot be compressed. */
 function randomDataset(name: string, prefix: string, valueBytes: number): Dataset {
@@ -65,14 +78,15 @@ export function fill(
   endpoint: string,
   data: Dataset,
   count: number,
-  { versions = 1, txnPuts = data === largeValues ? largeTxnPuts : 100 } = {},
+  { versions = 1, txnPuts = data === largeValues || data === pods ? largeTxnPuts : 100 } = {},
 ): Promise<Driven> {
-  function* records(): Generator<Pod> {
-    for (let version = 0; version < versions; version++) {
-      for (let number = 0; number < count; number++) yield data.record(number, version);
-    }
+  return drive([endpoint, "fill", String(txnPuts)], allRecords(data, count, versions));
+}
+
+export function* allRecords(data: Dataset, count: number, versions: number): Generator<Pod> {
+  for (let version = 0; version < versions; version++) {
+    for (let number = 0; number < count; number++) yield data.record(number, version);
   }
-  return drive([endpoint, "fill", String(txnPuts)], records());
 }
 
 /** Updates and gets in turn, all over the keys. They are made beforehand, since making a pod costs as much as storing it. */
@@ -144,6 +158,16 @@ export function list(endpoint: string, data: Dataset, keys: number): Promise<Dri
   return drive([endpoint, "list", data.prefix, String(keys)], []);
 }
 
+/** The same, for a list that outlasts the history. After a compaction it goes on at the current revision. */
+export function longList(endpoint: string, data: Dataset, keys: number): Promise<Driven> {
+  return drive([endpoint, "long-list", data.prefix, String(keys)], []);
+}
+
+/** Repeats the records from 64 callers. */
+export function saturate(endpoint: string, records: readonly Pod[], seconds: number): Promise<Driven> {
+  return drive([endpoint, "saturate", String(seconds)], records);
+}
+
 export async function compact(endpoint: string): Promise<number> {
   const { failed, firstError, ms } = await drive([endpoint, "compact"], []);
   if (failed > 0) throw new Error(`the compaction failed: ${firstError}`);
@@ -152,12 +176,17 @@ export async function compact(endpoint: string): Promise<number> {
 
 async function drive(args: readonly string[], records: Iterable<Pod>): Promise<Driven> {
   const child = spawn(goProgram("largeload"), args, { stdio: ["pipe", "pipe", "inherit"] });
-  const input = pipeline(Readable.from(framed(records), { highWaterMark: 1 }), child.stdin);
+  const input = sendRecords(records, child.stdin);
   const [output, [code]] = await Promise.all([text(child.stdout), once(child, "close"), input]);
   if (code !== 0) throw new Error(`largeload ${args.join(" ")} exited with ${code}`);
   const driven = JSON.parse(output) as Driven;
   console.error(`  largeload ${args.slice(1).join(" ")} took ${(driven.ms / 1000).toFixed(1)} s`);
   return driven;
+}
+
+/** Writes records as tests/interop/go/records reads them, and ends the input. */
+export function sendRecords(records: Iterable<Pod>, input: Writable): Promise<void> {
+  return pipeline(Readable.from(framed(records), { highWaterMark: 1 }), input);
 }
 
 function* framed(records: Iterable<Pod>): Generator<Buffer> {

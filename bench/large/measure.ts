@@ -4,7 +4,7 @@ import { statfsSync } from "node:fs";
 import { buildGoProgram } from "../go-program.js";
 import { type Commands, columnsOf, inTurns, mapServers, type PerServer, printFigure } from "../servers.js";
 import type { Line } from "../table.js";
-import { largeValues, pods, randomValues } from "./driver.js";
+import { type Dataset, largeValues, pods, randomValues } from "./driver.js";
 import { clusterOperations, clusterRows } from "./operations.js";
 import { coldCluster, coldLargeValues, smallValueReads } from "./reads.js";
 import { type Figure, manyKeys, newMember, oneMember, type Run, threeMembers } from "./scenarios.js";
@@ -32,6 +32,7 @@ interface Scenario {
 }
 
 const datasets = { pods, random: randomValues };
+const clusterDatasets = { pods, random: largeValues };
 const oneMemberRows = ["size", "load", "memory", "restart", "compaction"];
 const otherScenarios: readonly Scenario[] = [
   { rows: ["catch-up"], copies: 3, measure: threeMembers },
@@ -40,7 +41,6 @@ const otherScenarios: readonly Scenario[] = [
   { rows: ["list", "cached", "cold"], copies: 1, bytes: 1e6 * randomValues.meanBytes, measure: smallValueReads },
   { rows: ["cold-15k"], copies: 1, bytes: 6e5 * largeValues.meanBytes, peerFactor: 1.3, measure: coldLargeValues },
   { rows: ["cold-cluster"], copies: 3, measure: coldCluster },
-  { rows: clusterRows, copies: 4.5, peerFactor: 1.3, measure: clusterOperations },
 ];
 const readyTimeoutMs = 3_600_000;
 
@@ -80,21 +80,36 @@ export async function measureLarge(options: LargeOptions): Promise<readonly Line
 
 function select(only: readonly string[]): readonly { readonly scenario: Scenario; wants(row: string): boolean }[] {
   const words = only.flatMap((text) => text.split(/[:,]/).slice(1));
-  const known = [...Object.keys(datasets), ...oneMemberRows, ...otherScenarios.flatMap(({ rows }) => rows)];
+  const known = [
+    ...Object.keys(datasets),
+    ...oneMemberRows,
+    ...clusterRows,
+    ...otherScenarios.flatMap(({ rows }) => rows),
+  ];
   const unknown = words.find((word) => !known.includes(word));
   if (unknown !== undefined) throw new Error(`no row large:${unknown}; there are ${known.join(", ")}`);
   const namesDataset = words.some((word) => word in datasets);
   const namesRow = words.some((word) => oneMemberRows.includes(word));
-  const chosen = Object.entries(datasets).filter(([name]) =>
-    namesDataset ? words.includes(name) : namesRow || words.length === 0,
-  );
   const isNamed = (row: string): boolean => words.length === 0 || words.includes(row);
+  const chosen = (all: Readonly<Record<string, Dataset>>): readonly Dataset[] =>
+    Object.entries(all).flatMap(([name, data]) => (!namesDataset || words.includes(name) ? [data] : []));
+  const wantsCluster = clusterRows.some(isNamed);
+  const wantsOneMember = oneMemberRows.some(isNamed) || (namesDataset && !wantsCluster);
   return [
-    ...chosen.map(([, data]) => ({
+    ...chosen(wantsOneMember ? datasets : {}).map((data) => ({
       scenario: { rows: oneMemberRows, copies: 1, measure: (run: Run) => oneMember(data, run) },
       wants: (row: string) => !namesRow || words.includes(row),
     })),
     ...otherScenarios.filter(({ rows }) => rows.some(isNamed)).map((scenario) => ({ scenario, wants: isNamed })),
+    ...chosen(wantsCluster ? clusterDatasets : {}).map((data) => ({
+      scenario: {
+        rows: clusterRows,
+        copies: 4.5,
+        peerFactor: 1.3,
+        measure: (run: Run) => clusterOperations(data, run),
+      },
+      wants: isNamed,
+    })),
   ];
 }
 

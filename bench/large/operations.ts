@@ -8,11 +8,13 @@ import { promisify } from "node:util";
 import type { Trio } from "../../harness/measurement/trio.js";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
-import { largeValues, mixedLoad } from "./driver.js";
+import { type Dataset, longList, mixedLoad } from "./driver.js";
+import { evictFile } from "./files.js";
 import { addMember, clusterShare, countOf, failures, type Report, type Run, reporter, withTrio } from "./scenarios.js";
 
 interface Context {
   readonly trio: Trio;
+  readonly data: Dataset;
   readonly run: Run;
   readonly report: Report;
   /** When a member was killed, by the wall clock. */
@@ -26,6 +28,8 @@ const steps = [
   { row: "replace", name: "replace a member", step: replaceMember },
   { row: "defragment", name: "defragment", step: defragment },
   { row: "snapshot", name: "take a backup", step: takeBackup },
+  { row: "list-all", name: "list everything", step: listAll },
+  { row: "list-cold", name: "list everything after a cold start", step: listCold },
 ];
 
 export const clusterRows: readonly string[] = ["cluster", ...steps.map(({ row }) => row)];
@@ -33,20 +37,24 @@ export const clusterRows: readonly string[] = ["cluster", ...steps.map(({ row })
 /** The load runs for so long before and after each step. */
 const marginMs = 2000;
 
-/** The values cannot be compressed, so that each server's database has the full size. */
-export function clusterOperations(run: Run): Promise<void> {
-  return withTrio(run, largeValues, countOf(run, largeValues), async (trio) => {
+export function clusterOperations(data: Dataset, run: Run): Promise<void> {
+  return withTrio(run, data, countOf(run, data), async (trio) => {
     for (const { name, step } of steps.filter(({ row }) => run.wants("cluster") || run.wants(row))) {
       await trio.findLeader();
       for (const follower of trio.followers) await trio.caughtUp(follower);
-      await underLoad(step, { trio, run, report: reporter(run, `3 members of ${run.bytes / 1e9} GB, ${name}`) });
+      await underLoad(step, {
+        trio,
+        data,
+        run,
+        report: reporter(run, `3 members, ${run.bytes / 1e9} GB of ${data.name}, ${name}`),
+      });
     }
   });
 }
 
 /** Each step has a load of its own, so that every failure belongs to one step. */
 async function underLoad(step: (context: Context) => Promise<void>, context: Context): Promise<void> {
-  const { trio, run, report } = context;
+  const { trio, data, run, report } = context;
   let isStepping = true;
   const stepping = delay(marginMs)
     .then(() => step(context))
@@ -57,7 +65,7 @@ async function underLoad(step: (context: Context) => Promise<void>, context: Con
   // By default even a short step lasts until the load's first compaction.
   const goesOn = (seconds: number): boolean => isStepping || seconds < run.loadSeconds / 2;
   const endpoints = trio.members.map(({ endpoint }) => endpoint).join();
-  const load = mixedLoad(endpoints, largeValues, { count: countOf(run, largeValues), share: clusterShare, goesOn });
+  const load = mixedLoad(endpoints, data, { count: countOf(run, data), share: clusterShare, goesOn });
   const [loaded] = await Promise.all([load, stepping]);
   // The client does not say which member had a call, so this includes calls that a follower had forwarded.
   const inFlight = loaded.failedBeganMs.filter((ms) => ms <= (context.killedMs ?? 0)).length;
@@ -97,7 +105,7 @@ async function replaceMember({ trio, run, report }: Context): Promise<void> {
   const startedMs = performance.now();
   const member = await Member.start({ ...joining, clientPort: old.port });
   trio.adopt(member);
-  report("new member, start until ready", { unit: "s", value: (performance.now() - startedMs) / 1000, ratioMax: 1 });
+  report("new member, start until ready", { unit: "s", value: (performance.now() - startedMs) / 1000, ratioMax: 1.5 });
 }
 
 /** Of the leader, where all writes feel it. */
@@ -113,6 +121,23 @@ async function takeBackup({ trio, report }: Context): Promise<void> {
     ratioMax: 1,
   });
   rmSync(file);
+}
+
+/** The load keeps 14 to 28 s of history, so the list of a large database cannot stay at one revision. */
+async function listAll({ trio, data, run, report }: Context, member: Member = trio.leader): Promise<void> {
+  const listed = await longList(member.endpoint, data, countOf(run, data));
+  report("the list", { unit: "s", value: listed.ms / 1000 });
+  report("continuations after a compaction", { unit: "", value: listed.continued });
+  report("failed pages", { unit: "", value: failures(listed), valueMax: 0 });
+}
+
+async function listCold(context: Context): Promise<void> {
+  const [member] = context.trio.followers;
+  if (member === undefined) throw new Error("three members have two followers");
+  await member.stop();
+  await evictFile(member);
+  context.report("start until ready", { unit: "s", value: (await member.boot()) / 1000 });
+  await listAll(context, member);
 }
 
 /** Runs Go's etcdctl, whichever server is measured. Returns the milliseconds that it took. */

@@ -1,13 +1,9 @@
 /** Reads of keys that were written in another order than they sort in, from the page cache and from the disk. */
 
-import { execFile } from "node:child_process";
-import { existsSync } from "node:fs";
-import { join } from "node:path";
-import { promisify } from "node:util";
-import { databaseFile } from "../../harness/data-files/damage.js";
 import { Member } from "../../harness/member.js";
 import { median } from "../table.js";
 import { type Dataset, fill, hotGets, largeValues, list, mixedLoad, randomValues } from "./driver.js";
+import { cacheFile, evictFile } from "./files.js";
 import { clusterShare, countOf, failures, type Report, type Run, reporter, sumOf, withTrio } from "./scenarios.js";
 
 const listedKeys = 200_000;
@@ -17,7 +13,7 @@ export function smallValueReads(run: Run): Promise<void> {
   const data = randomValues;
   return withMember(run, data, async (member, count) => {
     let cachedP99Ms: number | undefined;
-    if (run.wants("list") || run.wants("cached")) await dd(`if=${fileOf(member)}`, "of=/dev/null", "bs=1M");
+    if (run.wants("list") || run.wants("cached")) await cacheFile(member);
     if (run.wants("list")) {
       const keys = Math.min(count, listedKeys);
       const report = reporter(run, `${titleOf(data, count)}, cached`);
@@ -105,19 +101,9 @@ async function measureLoad(
 /** Restarts the members with their database files, and nothing else, evicted from the page cache. */
 async function restartCold(members: readonly Member[], report: Report): Promise<void> {
   await Promise.all(members.map((member) => member.stop()));
-  // Only clean pages can be evicted.
-  for (const member of members) await dd(`of=${fileOf(member)}`, "oflag=nocache", "conv=notrunc,fdatasync", "count=0");
+  for (const member of members) await evictFile(member);
   const bootsMs = await Promise.all(members.map((member) => member.boot()));
   report("restart before it", { unit: "ms", value: Math.max(...bootsMs) });
-}
-
-function fileOf({ dataDirectory }: Member): string {
-  const isOurs = existsSync(join(dataDirectory, "member", "CURRENT"));
-  return isOurs ? databaseFile(dataDirectory) : join(dataDirectory, "member", "snap", "db");
-}
-
-async function dd(...operands: readonly string[]): Promise<void> {
-  await promisify(execFile)("dd", operands);
 }
 
 function titleOf(data: Dataset, count: number): string {

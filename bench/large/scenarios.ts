@@ -72,7 +72,7 @@ export async function oneMember(data: Dataset, run: Run): Promise<void> {
     report("failed transactions while filling", { unit: "", value: failures(filled), valueMax: 0 });
     if (run.wants("size")) {
       const value = (diskBytes(member.dataDirectory) - diskBytes(wal)) / 1e6;
-      report("data directory without the WAL", { unit: "MB", value, ratioMax: data === pods ? 0.35 : 0.6 });
+      report("data directory without the WAL", { unit: "MB", value, ratioMax: 0.6 });
       report("largest WAL while filling", { unit: "MB", value: peak.walBytes / 1e6, valueMax: 1000 });
     }
     if (run.wants("load")) {

@@ -5,19 +5,17 @@
 //	largeload ENDPOINT send RATE         the same without the lists and the watch
 //	largeload ENDPOINT compact           compacts physically at the current revision
 //	largeload ENDPOINT list PREFIX KEYS  reads the first KEYS keys of PREFIX in pages
+//	largeload ENDPOINT long-list PREFIX KEYS  the same, and goes on at the current revision after a compaction
+//	largeload ENDPOINT saturate SECONDS  repeats the records as fast as the server responds
 //	largeload ENDPOINT mixed PREFIX RATE KEYS  as load, with whole lists of KEYS keys and with compactions
 //
 // ENDPOINT may be several, with commas between them.
-// Records come from standard input until it ends: two big-endian uint32 sizes, the key, the value. No value means a get.
+// Records come from standard input. No value means a get.
 package main
 
 import (
-	"bufio"
 	"context"
-	"encoding/binary"
 	"encoding/json"
-	"errors"
-	"io"
 	"log"
 	"os"
 	"slices"
@@ -26,6 +24,7 @@ import (
 	"sync"
 	"time"
 
+	"etcd-ts.dev/interop/records"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 )
@@ -48,10 +47,13 @@ type result struct {
 	// Of the calls that count in the percentile.
 	FailedUpdates int `json:"failedUpdates"`
 	// When each failed call began, in milliseconds since the Unix epoch.
-	FailedBeganMs []int64   `json:"failedBeganMs"`
-	ListsMs       []float64 `json:"listsMs"`
-	GetP99Ms      float64   `json:"getP99Ms"`
-	getLatencies  []time.Duration
+	FailedBeganMs  []int64   `json:"failedBeganMs"`
+	ListsMs        []float64 `json:"listsMs"`
+	GetP99Ms       float64   `json:"getP99Ms"`
+	getLatencies   []time.Duration
+	CallsPerSecond float64 `json:"callsPerSecond"`
+	// How often a list went on at a newer revision, because its own was compacted.
+	Continued int `json:"continued"`
 }
 
 // A failed call counts in the percentile too, with the time that it took.
@@ -75,25 +77,6 @@ func (r *result) record(err error, since time.Time, timed bool) {
 func must(err error) {
 	if err != nil {
 		log.Fatal(err)
-	}
-}
-
-func records(yield func(key, value string) bool) {
-	input := bufio.NewReaderSize(os.Stdin, 64<<10)
-	for {
-		var sizes [8]byte
-		_, err := io.ReadFull(input, sizes[:])
-		if err == io.EOF {
-			return
-		}
-		must(err)
-		keySize := binary.BigEndian.Uint32(sizes[:])
-		bytes := make([]byte, keySize+binary.BigEndian.Uint32(sizes[4:]))
-		_, err = io.ReadFull(input, bytes)
-		must(err)
-		if !yield(string(bytes[:keySize]), string(bytes[keySize:])) {
-			return
-		}
 	}
 }
 
@@ -128,7 +111,7 @@ func fill(client *clientv3.Client, puts int, r *result) {
 	}
 	var ops []clientv3.Op
 	bytes := 0
-	for key, value := range records {
+	for key, value := range records.Input {
 		ops = append(ops, clientv3.OpPut(key, value))
 		if bytes += len(key) + len(value); len(ops) == puts || bytes >= txnBytesMax {
 			txns <- ops
@@ -175,7 +158,7 @@ func load(client *clientv3.Client, prefix string, rate int, r *result) {
 func send(client *clientv3.Client, rate int, calls *sync.WaitGroup, r *result) {
 	recordInterval := time.Second / time.Duration(rate)
 	var next time.Time
-	for key, value := range records {
+	for key, value := range records.Input {
 		if next.IsZero() {
 			next = time.Now()
 		}
@@ -183,16 +166,10 @@ func send(client *clientv3.Client, rate int, calls *sync.WaitGroup, r *result) {
 		due := next
 		time.Sleep(time.Until(due))
 		calls.Go(func() {
+			r.record(putOrGet(client, key, value), due, value != "")
 			if value != "" {
-				_, err := do(client, clientv3.OpPut(key, value))
-				r.record(err, due, true)
 				return
 			}
-			response, err := do(client, clientv3.OpGet(key))
-			if err == nil && len(response.Get().Kvs) != 1 {
-				err = errors.New("key not found: " + key)
-			}
-			r.record(err, due, false)
 			r.mutex.Lock()
 			defer r.mutex.Unlock()
 			r.getLatencies = append(r.getLatencies, time.Since(due))
@@ -215,8 +192,8 @@ func number(text string) int {
 }
 
 func main() {
-	if len(os.Args) < 3 || len(os.Args) != map[string]int{"fill": 4, "load": 5, "send": 4, "compact": 3, "list": 5, "mixed": 6}[os.Args[2]] {
-		log.Fatal("usage: largeload ENDPOINT fill PUTS | load PREFIX RATE | send RATE | compact | list PREFIX KEYS | mixed PREFIX RATE KEYS")
+	if len(os.Args) < 3 || len(os.Args) != map[string]int{"fill": 4, "load": 5, "send": 4, "compact": 3, "list": 5, "long-list": 5, "saturate": 4, "mixed": 6}[os.Args[2]] {
+		log.Fatal("usage: largeload ENDPOINT fill PUTS | load PREFIX RATE | send RATE | compact | [long-]list PREFIX KEYS | saturate SECONDS | mixed PREFIX RATE KEYS")
 	}
 	client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(os.Args[1], ","), Logger: zap.NewNop()})
 	must(err)
@@ -233,8 +210,10 @@ func main() {
 		var calls sync.WaitGroup
 		send(client, number(os.Args[3]), &calls, r)
 		calls.Wait()
-	case "list":
-		list(client, os.Args[3], number(os.Args[4]), r)
+	case "saturate":
+		saturate(client, time.Duration(number(os.Args[3]))*time.Second, r)
+	case "list", "long-list":
+		list(client, os.Args[3], number(os.Args[4]), os.Args[2] == "long-list", r)
 	case "mixed":
 		mixed(client, os.Args[3], number(os.Args[4]), number(os.Args[5]), r)
 	case "compact":

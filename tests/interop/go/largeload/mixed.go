@@ -2,10 +2,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -15,7 +17,8 @@ const (
 )
 
 // Reads the first keys of a prefix in pages, all at the revision of the first page, as Kubernetes does.
-func list(client *clientv3.Client, prefix string, keys int, r *result) {
+// With mayContinue it goes on at the current revision after a compaction, as the API server offers its clients.
+func list(client *clientv3.Client, prefix string, keys int, mayContinue bool, r *result) {
 	began := time.Now()
 	end := clientv3.WithRange(clientv3.GetPrefixRangeEnd(prefix))
 	var revision int64
@@ -23,6 +26,11 @@ func list(client *clientv3.Client, prefix string, keys int, r *result) {
 		pageBegan := time.Now()
 		limit := clientv3.WithLimit(int64(min(pageKeys, keys-seen)))
 		response, err := do(client, clientv3.OpGet(from, end, limit, clientv3.WithRev(revision)))
+		if mayContinue && errors.Is(err, rpctypes.ErrCompacted) {
+			revision = 0
+			r.Continued++
+			continue
+		}
 		if err == nil {
 			if seen += len(response.Get().Kvs); seen < keys && !response.Get().More {
 				err = fmt.Errorf("the list ended after %d of %d keys", seen, keys)
@@ -50,7 +58,7 @@ func mixed(client *clientv3.Client, prefix string, rate, listKeys int, r *result
 	var calls sync.WaitGroup
 	calls.Go(func() { watch(ctx, client, prefix, r, clientv3.WithPrevKV()) })
 	calls.Go(func() {
-		every(ctx, listInterval, func() { calls.Go(func() { list(client, prefix, listKeys, r) }) })
+		every(ctx, listInterval, func() { calls.Go(func() { list(client, prefix, listKeys, false, r) }) })
 	})
 	calls.Go(func() {
 		var revision int64

@@ -6,6 +6,9 @@
 // The first phase stores 15,000 random values of 3 kB in transactions of 100. Each later one is a period of 20 s with
 // 100 guarded updates and 100 gets a second, a watch with previous values, a list of all keys in pages of 500 every
 // 5 s, and a compaction every 14 s. A call that fails, or gives a wrong response, ends the program with an error.
+//
+// Records on standard input replace the random values, and are stored in transactions of 50. Their first half has the
+// keys and first values. The second half has the same keys with other values, and updates alternate between the two.
 package main
 
 import (
@@ -21,15 +24,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"etcd-ts.dev/interop/records"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 )
 
 const (
 	prefix     = "/registry/pods/"
-	keys       = 15_000
 	valueBytes = 3000
-	txnPuts    = 100
 	pageKeys   = 500
 	period     = 20 * time.Second
 	timeout    = 30 * time.Second
@@ -37,8 +39,12 @@ const (
 
 var periods = flag.Int("periods", 1, "periods of 20 s that follow the storing of the values")
 
+var given = records.All()
+var keys, txnPuts = 15_000, 100
+
 type phase struct {
 	Ms          float64 `json:"ms"`
+	UpdateP50Ms float64 `json:"updateP50Ms"`
 	UpdateP99Ms float64 `json:"updateP99Ms"`
 	GetP99Ms    float64 `json:"getP99Ms"`
 	// The median of the lists that ended in this period.
@@ -57,8 +63,8 @@ func (l *latencies) add(due time.Time) {
 	l.ms = append(l.ms, msSince(due))
 }
 
-// Returns a percentile of the latencies since the last call.
-func (l *latencies) take(percent int) float64 {
+// Returns the median and the 99th percentile of the latencies since the last call.
+func (l *latencies) take() (p50, p99 float64) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	ms := l.ms
@@ -66,12 +72,12 @@ func (l *latencies) take(percent int) float64 {
 		log.Fatal("no call of one kind ended in a whole period")
 	}
 	slices.Sort(ms)
-	return ms[len(ms)*percent/100]
+	return ms[len(ms)/2], ms[len(ms)*99/100]
 }
 
 type load struct {
 	client               *clientv3.Client
-	revisions            [keys]atomic.Int64
+	revisions            []atomic.Int64
 	updates, gets, lists latencies
 	updated, watched     atomic.Int64
 	compactAt            atomic.Int64
@@ -81,7 +87,10 @@ func main() {
 	flag.Parse()
 	client, err := clientv3.New(clientv3.Config{Endpoints: flag.Args(), Logger: zap.NewNop()})
 	must(err)
-	l := &load{client: client}
+	if len(given) > 0 {
+		keys, txnPuts = len(given)/2, 50
+	}
+	l := &load{client: client, revisions: make([]atomic.Int64, keys)}
 	output := json.NewEncoder(os.Stdout)
 	began := time.Now()
 	l.fill()
@@ -99,20 +108,37 @@ func main() {
 		if watched := l.watched.Load(); watched < updated {
 			log.Fatalf("the watch has %d events a period after %d updates", watched, updated)
 		}
-		must(output.Encode(phase{period.Seconds() * 1000, l.updates.take(99), l.gets.take(99), l.lists.take(50)}))
+		p := phase{Ms: period.Seconds() * 1000}
+		p.UpdateP50Ms, p.UpdateP99Ms = l.updates.take()
+		_, p.GetP99Ms = l.gets.take()
+		p.ListMs, _ = l.lists.take()
+		must(output.Encode(p))
 	}
 }
 
 // The keys are written in another order than they sort in.
 func key(number int) string {
+	if len(given) > 0 {
+		return given[number].Key
+	}
 	id := uint32(number) * 0x9e3779b1
 	return fmt.Sprintf("%snamespace-%02x/pod-%08x", prefix, id>>26, id)
 }
 
-func value() string {
+func value(number, version int) string {
+	if len(given) > 0 {
+		return given[version%2*keys+number].Value
+	}
 	bytes := make([]byte, valueBytes)
 	rand.Read(bytes)
 	return string(bytes)
+}
+
+func isValueOf(number int, found []byte) bool {
+	if len(given) > 0 {
+		return string(found) == value(number, 0) || string(found) == value(number, 1)
+	}
+	return len(found) == valueBytes
 }
 
 func (l *load) do(op clientv3.Op) clientv3.OpResponse {
@@ -127,7 +153,7 @@ func (l *load) fill() {
 	for first := 0; first < keys; first += txnPuts {
 		puts := make([]clientv3.Op, txnPuts)
 		for i := range puts {
-			puts[i] = clientv3.OpPut(key(first+i), value())
+			puts[i] = clientv3.OpPut(key(first+i), value(first+i, 0))
 		}
 		revision := l.do(clientv3.OpTxn(nil, puts, nil)).Txn().Header.Revision
 		for i := range puts {
@@ -140,7 +166,7 @@ func (l *load) update(count int, due time.Time) {
 	number := count * 1_000_003 % keys
 	name := key(number)
 	guard := []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(name), "=", l.revisions[number].Load())}
-	response := l.do(clientv3.OpTxn(guard, []clientv3.Op{clientv3.OpPut(name, value())}, []clientv3.Op{clientv3.OpGet(name)})).Txn()
+	response := l.do(clientv3.OpTxn(guard, []clientv3.Op{clientv3.OpPut(name, value(number, 1+count/keys))}, []clientv3.Op{clientv3.OpGet(name)})).Txn()
 	if !response.Succeeded {
 		log.Fatalf("the guard of %s failed", name)
 	}
@@ -153,7 +179,7 @@ func (l *load) get(count int, due time.Time) {
 	number := (count*7_368_787 + 1) % keys
 	written := l.revisions[number].Load()
 	kvs := l.do(clientv3.OpGet(key(number))).Get().Kvs
-	if len(kvs) != 1 || kvs[0].ModRevision < written || len(kvs[0].Value) != valueBytes {
+	if len(kvs) != 1 || kvs[0].ModRevision < written || !isValueOf(number, kvs[0].Value) {
 		log.Fatalf("a get of %s is missing or stale", key(number))
 	}
 	l.gets.add(due)

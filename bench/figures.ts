@@ -1,0 +1,33 @@
+/** Measurements that start their own members, and give several figures from each run. */
+
+import type { MemberOptions } from "../harness/member.js";
+import { type Commands, columnsOf, inTurns, mapServers, printFigure } from "./servers.js";
+import { type Line, median } from "./table.js";
+
+export interface RunOptions {
+  readonly servers: Commands;
+  readonly runs: number;
+  readonly directory: string;
+}
+
+/** Less is better, except for a rate. */
+export type Figure = Pick<Line, "name" | "unit" | "target" | "limit"> & { readonly value: number };
+export type Measure = (server: MemberOptions) => Promise<readonly Figure[]>;
+
+/** Measures the servers in turns, and returns a line with the medians of each of our figures. */
+export async function medianLines(
+  { servers, runs, directory }: RunOptions,
+  measure: Measure,
+): Promise<readonly Line[]> {
+  const results = await inTurns(servers, runs, async (command, name) => {
+    const figures = await measure({ name, command, directory });
+    for (const figure of figures) printFigure(name, figure);
+    return figures;
+  });
+  return (results.ours[0] ?? []).map(({ value: _, ...row }): Line => {
+    const medians = mapServers(results, (each) => ({
+      value: median(each.flat().flatMap(({ name, value }) => (name === row.name ? [value] : []))),
+    }));
+    return { ...row, ...columnsOf(medians), lessIsBetter: row.unit !== "/s" };
+  });
+}
