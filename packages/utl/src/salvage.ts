@@ -76,7 +76,7 @@ async function run(env: ToolEnv, { args, flags, io }: Invocation): Promise<void>
   io.out(`The list above has ${counts.lost} lost and ${counts.uncertain} uncertain items.\n`);
   if (counts.uncertain > 0) {
     io.out(
-      "An uncertain key may have an older or wrong value or lease, or may have been deleted. Check each before clients use it.\n",
+      "An uncertain key may have an older or wrong value, lease, version or revision, or may have been deleted. Check each before clients use it.\n",
     );
   }
 }

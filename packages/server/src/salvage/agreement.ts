@@ -129,8 +129,10 @@ function isIntact({ checksum, isDamaged }: StoredRow): boolean {
 }
 
 function isSame(one: StoredRow, other: StoredRow): boolean {
-  if (one.checksum === undefined || other.checksum === undefined) return compareBytes(one.value, other.value) === 0;
-  return one.checksum === other.checksum;
+  const hasChecksums = one.checksum !== undefined && other.checksum !== undefined;
+  // Different values can have one checksum, so it stands in only for bytes that are damaged.
+  if (hasChecksums && (one.isDamaged || other.isDamaged)) return one.checksum === other.checksum;
+  return compareBytes(one.value, other.value) === 0;
 }
 
 /** These tables keep no history, so they can be compared only at the same index. */

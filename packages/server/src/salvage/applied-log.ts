@@ -25,6 +25,7 @@ type Runs = readonly (readonly Entry[])[];
 
 /** The entries are held in memory, and `--max-wals=0` keeps any number of segments. These take 1 GB. */
 const segmentsMax = 16;
+const noRows: StoredRows = { pieces: () => [] };
 
 /**
  * Offers what the log of one directory knows of a database's rows, the cheaper way first. A database without checksums
@@ -53,14 +54,15 @@ export async function* rowsOfAppliedLog(
       report("warning", `${name} could not be applied again: ${error.message}`);
     });
     await env.disk.remove(scratchDirectory);
-    if (replayed !== undefined) yield { name, rows: replayed.rows };
+    // Any state but the empty one is a guess, in which an entry may have another result than it had.
+    if (replayed !== undefined) yield { name, rows: replayed.rows, isUnreliable: rows !== noRows };
   }
 }
 
 /** States from which the entries can be applied again, with those entries. That also brings back the rows of gaps. */
 function* earlierStates(stored: StoredRows, runs: Runs): Generator<{ rows: StoredRows; entries: readonly Entry[] }> {
   const [first = []] = runs;
-  if (first[0]?.index === 1) yield { rows: { pieces: () => [] }, entries: first };
+  if (first[0]?.index === 1) yield { rows: noRows, entries: first };
   const row = putBeforeGap(stored);
   if (row === undefined) return;
   const { key, value } = decodeRecord(row.value);

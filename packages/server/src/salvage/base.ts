@@ -73,7 +73,8 @@ async function surveyFrom(
   report: Report,
 ): Promise<Base> {
   const all = [plan.best, ...plan.others];
-  const without = (one: Start): NamedRows[] => all.filter((other) => other !== one).map(({ source }) => source);
+  const without = (one: Start): NamedRows[] =>
+    all.filter((other) => other !== one).map(({ source }) => ({ ...source, isUnreliable: source.isOutvoted }));
   const others = without(start);
   const read = async (): Promise<Base> => {
     const findings: SalvageFinding[] = [];

@@ -29,7 +29,8 @@ export async function caughtUp(
   directory: string,
 ): Promise<NamedRows> {
   const ignore = (): void => {};
-  const rebuilt = await rebuild(env, await survey(env, source, others, ignore), directory);
+  const surveyed = await survey(env, source, others, ignore);
+  const rebuilt = await rebuild(env, surveyed, directory);
   const { backend, mvcc } = rebuilt;
   const tables = tableNames.map((): StoredRow[] => []);
   const add = (table: number, key: Uint8Array, value: Uint8Array): void =>
@@ -42,7 +43,7 @@ export async function caughtUp(
     });
   try {
     const revision = mvcc.currentRevision();
-    await replay(rebuilt, entries, { hasLostState: false, isGeneral: false, keys: [] }, ignore);
+    await replay(rebuilt, entries, { hasLostState: false, isGeneral: false, keys: [], versions: new Set() }, ignore);
     // The digest of a gap leaves out the rows that were compacted.
     if (isCompacted) await finishCompactions(rebuilt);
     for (const bucket of bucketNames) {
@@ -59,5 +60,9 @@ export async function caughtUp(
     if (table === keyTable) yield* source.rows.pieces(table, lo, hi);
     yield* rowsBetween(tables[table] ?? [], lo, hi);
   }
-  return { name: `${source.name} and its log`, rows: { pieces } };
+  return {
+    name: `${source.name} and its log`,
+    rows: { pieces },
+    isUnreliable: source.isOutvoted || surveyed.rows.hasLosses,
+  };
 }

@@ -26,6 +26,8 @@ export interface LostPut extends Revision {
   readonly version: number;
   /** The name comes from the damaged row alone. A later row or the checkpoint may still confirm it. */
   isNameInDoubt: boolean;
+  /** The version and the create revision come from the damaged row alone. */
+  readonly isVersionInDoubt: boolean;
 }
 
 /** Each is 0 when nothing was compacted, and undefined when that is not known. */
@@ -34,6 +36,7 @@ export interface Compaction {
   readonly finished: number | undefined;
 }
 
+const ambiguity = "its row is damaged, and the value that replaces it may be another one with the same checksum";
 const latest = Number.MAX_SAFE_INTEGER;
 /** How many keys are tried for all damaged rows together: about a minute. Further rows count as unknown. */
 const searchedKeysMax = 100_000_000;
@@ -96,6 +99,7 @@ export class KeySurvey {
     const before = this.lost.get(key);
     if (before !== undefined && (tombstone || before.created === record.createRevision)) before.isNameInDoubt = false;
     this.#set(key, { main, sub }, tombstone ? undefined : { created: record.createRevision, version: record.version });
+    if (row.isAmbiguous === true && !tombstone) this.uncertain.set(key, ambiguity);
     const reason = contradiction ?? suspicion;
     if (reason !== undefined && !tombstone) this.uncertain.set(key, reason);
     // The row may be that of another key, which then has an older value.
@@ -126,7 +130,7 @@ export class KeySurvey {
       if (!index.locate(slot, latest) || index.located.main > revision) return true;
       const key = index.keyOf(slot);
       const known = checkpoint.slotOf(key);
-      if (areValuesVerified) this.uncertain.delete(key);
+      if (areValuesVerified && this.uncertain.get(key) !== ambiguity) this.uncertain.delete(key);
       if (known >= 0 && checkpoint.locate(known, revision)) return true;
       this.#deleted.add(key);
       this.lost.delete(key);
@@ -144,7 +148,7 @@ export class KeySurvey {
       const lost = this.lost.get(key);
       if (lost?.main === main && lost.sub === sub) lost.isNameInDoubt = false;
       if (key === "" || isReplaced || (isLive && index.located.main === main && index.located.sub === sub)) return true;
-      this.lost.set(key, { main, sub, created, version, isNameInDoubt: false });
+      this.lost.set(key, { main, sub, created, version, isNameInDoubt: false, isVersionInDoubt: false });
       if (main > this.last.main || (main === this.last.main && sub > this.last.sub)) this.last = { main, sub };
       return true;
     });
@@ -210,6 +214,7 @@ export class KeySurvey {
     const named = latin1FromBytes(value, head.keyStart, head.keyEnd);
     const slot = index.slotOf(named);
     const isNamedLive = slot >= 0 && index.locate(slot, latest);
+    const isNext = isNamedLive ? index.located.version + 1 === version : created === main && version === 1;
     const isFirst = (created === main && version === 1) || main <= (this.#compaction.finished ?? 0);
     if (isFirst && (isNamedLive || named === "")) {
       this.#hasUnnamedKeys = true;
@@ -231,7 +236,7 @@ export class KeySurvey {
       ? (withFlipUndone(this.#crc32c, row)?.at ?? 0) < head.keyEnd
       : key !== named && this.lost.get(key)?.isNameInDoubt === true;
     this.#set(key, revision, { created, version });
-    const put = { main, sub, created, version, isNameInDoubt };
+    const put = { main, sub, created, version, isNameInDoubt, isVersionInDoubt: !isNext };
     this.lost.set(key, put);
     this.#lostPuts.push([key, put]);
   }

@@ -1,16 +1,18 @@
 /**
  * A damaged row may have been written by a put that a log still has. The put gives its key, value and lease, and the rows
  * before it give its revisions. A row that is put together in this way counts only if it matches the stored checksum.
+ * The log also has puts that were refused, and may lack the right one, so a match can be ambiguous.
  */
 
-import { latin1FromBytes, messageBytes } from "@etcd-ts/api";
+import { equalBytes, latin1FromBytes, messageBytes } from "@etcd-ts/api";
 import type { PutRequest } from "@etcd-ts/api/etcdserverpb";
 import { encodeKeyValue, sizeKeyValue } from "@etcd-ts/api/mvccpb";
 import type { Entry } from "@etcd-ts/raft";
-import { RecordHead } from "@etcd-ts/store/internal";
+import { decodeRecord, RecordHead } from "@etcd-ts/store/internal";
 import { isTombstoneKey, readMain } from "@etcd-ts/store/internal/rows";
 import type { Codec } from "../storage/blocks/block.js";
 import { keyTable } from "../storage/checksums/verify-tables.js";
+import { embedsCrc } from "./embedded-crc.js";
 import { putsOf } from "./replay.js";
 import { rowChecksum, rowsIn, type StoredRow, type StoredRows } from "./stored-rows.js";
 
@@ -26,17 +28,18 @@ const followersMax = 500;
 
 /** The damaged rows of `stored` that the entries explain, in order. */
 export function loggedRows(stored: StoredRows, entries: readonly Entry[], crc32c: Codec["crc32c"]): StoredRow[] {
-  const puts = new LoggedPuts(entries);
+  const puts = new LoggedPuts(entries, crc32c);
   const lives = new Map<string, Life>();
   const head = new RecordHead();
   const found: StoredRow[] = [];
   let previous = "";
   for (const row of rowsIn(stored, keyTable)) {
     if (isTombstoneKey(row.key)) continue;
-    const value = row.isDamaged ? rebuilt(row, puts, previous, lives, crc32c) : row.value;
-    if (value === undefined || !head.read(value)) continue;
-    if (row.isDamaged) found.push({ ...row, value, isDamaged: false });
-    previous = latin1FromBytes(value, head.keyStart, head.keyEnd);
+    const match = row.isDamaged ? rebuilt(row, puts, previous, lives, crc32c) : undefined;
+    const known = match === undefined ? row : mostSimilar(row, match, puts, crc32c);
+    if (known.isDamaged || !head.read(known.value)) continue;
+    if (row.isDamaged) found.push(known);
+    previous = latin1FromBytes(known.value, head.keyStart, head.keyEnd);
     if (puts.has(previous)) lives.set(previous, { createRevision: head.createRevision, version: head.version });
   }
   return found;
@@ -73,13 +76,40 @@ function rebuilt(
   return undefined;
 }
 
+/** Chooses among the puts that have the checksum of `match`. Returns the damaged row if not even the key is certain. */
+function mostSimilar(row: StoredRow, match: Uint8Array, puts: LoggedPuts, crc32c: Codec["crc32c"]): StoredRow {
+  const record = decodeRecord(match);
+  let best = { value: match, distance: differingBytes(match, row.value) };
+  let hasOthers = false;
+  for (const { key, value } of puts.withChecksumOf(record)) {
+    const bytes = messageBytes({ size: sizeKeyValue, encode: encodeKeyValue }, { ...record, key, value });
+    if (bytes.length !== match.length || rowChecksum(crc32c, row.key, bytes) !== row.checksum) continue;
+    hasOthers ||= !equalBytes(bytes, match);
+    const distance = differingBytes(bytes, row.value);
+    if (distance < best.distance) best = { value: bytes, distance };
+  }
+  const mended = { ...row, value: best.value, isDamaged: false };
+  // To come this close to a wrong value, the damage would have had to produce three bytes of that value's CRC.
+  if (best.distance <= 1) return mended;
+  return embedsCrc(record.key) ? row : { ...mended, isAmbiguous: hasOthers || embedsCrc(record.value) };
+}
+
+function differingBytes(one: Uint8Array, other: Uint8Array): number {
+  return one.reduce((count, byte, at) => count + Number(byte !== other[at]), 0);
+}
+
 class LoggedPuts {
   readonly #puts: readonly PutRequest[];
   /** The positions of each key's puts. */
   readonly #byKey = new Map<string, number[]>();
+  readonly #crc32c: Codec["crc32c"];
+  /** Each is the checksum of a put's key and value. */
+  readonly #checksums: Int32Array;
 
-  constructor(entries: readonly Entry[]) {
+  constructor(entries: readonly Entry[], crc32c: Codec["crc32c"]) {
     this.#puts = entries.flatMap(putsOf);
+    this.#crc32c = crc32c;
+    this.#checksums = Int32Array.from(this.#puts, ({ key, value }) => rowChecksum(crc32c, key, value));
     for (const [at, { key }] of this.#puts.entries()) {
       const name = latin1FromBytes(key);
       const positions = this.#byKey.get(name) ?? [];
@@ -90,6 +120,11 @@ class LoggedPuts {
 
   has(key: string): boolean {
     return this.#byKey.has(key);
+  }
+
+  withChecksumOf({ key, value }: Pick<PutRequest, "key" | "value">): readonly PutRequest[] {
+    const checksum = rowChecksum(this.#crc32c, key, value);
+    return this.#puts.filter((_, at) => this.#checksums[at] === checksum);
   }
 
   /** The puts of the key that the row seems to have, and then those that follow a put of `previous`. Later ones come first. */

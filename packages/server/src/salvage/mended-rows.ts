@@ -2,13 +2,17 @@
  * The rows of one database, with damaged ones replaced where that can be proved right. Its own checksums are the only
  * authority: a row of another database counts only if it matches the stored checksum, and a run of rows only if it
  * matches the stored digest. So the others may cut their blocks differently, be ahead or behind, or be wrong.
+ * A checksum proves nothing about a value that holds its own CRC, so such a row of an unreliable source is ambiguous.
  */
 
-import { latin1FromBytes } from "@etcd-ts/api";
+import { equalBytes, latin1FromBytes } from "@etcd-ts/api";
+import { decodeRecord } from "@etcd-ts/store/internal";
 import { tableNames } from "../database.js";
 import type { Codec } from "../storage/blocks/block.js";
 import { describeRow } from "../storage/checksums/damage.js";
 import { TableDigest } from "../storage/checksums/table-digest.js";
+import { keyTable } from "../storage/checksums/verify-tables.js";
+import { embedsCrc } from "./embedded-crc.js";
 import type { Report } from "./findings.js";
 import {
   correctedValue,
@@ -24,19 +28,21 @@ export interface NamedRows {
   /** Messages name the source by this data directory. */
   readonly name: string;
   readonly rows: StoredRows;
+  /** Its intact rows may differ from those that the cluster wrote. */
+  readonly isUnreliable?: boolean;
 }
 
 type Listing = () => Iterable<StoredRow>;
 
 export class MendedRows {
-  /** A row or a gap was met that nothing could mend. */
+  /** A row or a gap was met that nothing could mend with certainty. */
   hasLosses = false;
   readonly #own: NamedRows;
   readonly #others: readonly NamedRows[];
   readonly #crc32c: Codec["crc32c"];
   readonly #report: Report;
-  /** Values are kept by table and key, so that a table can be read again without searching and reporting again. */
-  readonly #values = new Map<string, Uint8Array | undefined>();
+  /** Rows are kept by table and key, so that a table can be read again without searching and reporting again. */
+  readonly #rows = new Map<string, StoredRow>();
   readonly #listings = new Map<string, Listing | undefined>();
 
   constructor(own: NamedRows, others: readonly NamedRows[], crc32c: Codec["crc32c"], report: Report) {
@@ -66,47 +72,70 @@ export class MendedRows {
     const checksum = rowChecksum(this.#crc32c, key, value);
     return this.#others.find(({ rows }) => {
       const other = findRow(rows, table, key);
-      return other !== undefined && (other.checksum ?? rowChecksum(this.#crc32c, key, other.value)) !== checksum;
+      return other !== undefined && (other.isDamaged ? other.checksum !== checksum : !equalBytes(other.value, value));
     })?.name;
   }
 
   #mend(table: number, row: StoredRow): StoredRow {
-    if (!row.isDamaged) return row;
-    const id = `${table} ${latin1FromBytes(row.key)}`;
-    if (!this.#values.has(id)) this.#values.set(id, this.#findValue(table, row));
-    const value = this.#values.get(id);
-    this.hasLosses ||= value === undefined;
-    return value === undefined ? row : { ...row, value, isDamaged: false };
+    let mended = row;
+    if (row.isDamaged) {
+      const id = `${table} ${latin1FromBytes(row.key)}`;
+      mended = this.#rows.get(id) ?? this.#findReplacement(table, row);
+      this.#rows.set(id, mended);
+    }
+    this.hasLosses ||= mended.isDamaged || mended.isAmbiguous === true;
+    return mended;
   }
 
-  #findValue(table: number, row: StoredRow): Uint8Array | undefined {
+  /** Returns the damaged row if there is none. */
+  #findReplacement(table: number, row: StoredRow): StoredRow {
+    let ambiguous: StoredRow | undefined;
     // Its own may have the value when the row comes from the listing of another.
-    for (const { name, rows } of [...this.#others, this.#own]) {
-      const value = findRow(rows, table, row.key)?.value;
-      if (value === undefined || rowChecksum(this.#crc32c, row.key, value) !== row.checksum) continue;
-      this.#report("recovered", `${describeRow(table, row.key)}, from ${name}`);
-      return value.slice();
+    for (const source of [...this.#others, this.#own]) {
+      const found = findRow(source.rows, table, row.key);
+      if (found === undefined || rowChecksum(this.#crc32c, row.key, found.value) !== row.checksum) continue;
+      const mended = {
+        ...row,
+        value: found.value.slice(),
+        isDamaged: false,
+        isAmbiguous: isAmbiguous(source, table, found),
+      };
+      if (mended.isAmbiguous) {
+        ambiguous ??= mended;
+        continue;
+      }
+      this.#report("recovered", `${describeRow(table, row.key)}, from ${source.name}`);
+      return mended;
     }
     const value = correctedValue(this.#crc32c, row);
-    if (value !== undefined) this.#report("recovered", `${describeRow(table, row.key)}, in which one bit had flipped`);
-    return value;
+    if (value === undefined) return ambiguous ?? row;
+    this.#report("recovered", `${describeRow(table, row.key)}, in which one bit had flipped`);
+    return { ...row, value, isDamaged: false };
   }
 
   #findListing(table: number, gap: Gap): Listing | undefined {
     const sources = [
-      { name: this.#own.name, all: gap.remains },
-      ...this.#others.map(({ name, rows }) => ({ name, all: () => rowsIn(rows, table, gap.lo, gap.hi) })),
+      { source: { ...this.#own, isUnreliable: false }, all: gap.remains },
+      ...this.#others.map((source) => ({ source, all: () => rowsIn(source.rows, table, gap.lo, gap.hi) })),
     ];
-    for (const { name, all } of sources) {
+    let ambiguous: Listing | undefined;
+    for (const { source, all } of sources) {
       // A member that is ahead has more rows at the end.
       const listing = (): Iterable<StoredRow> => this.#first(gap.digest.rows, all());
       const digest = new TableDigest();
       for (const { key, checksum } of listing()) digest.add(this.#crc32c(0, key), checksum as number);
       if (!digest.equals(gap.digest)) continue;
-      this.#report("recovered", `${digest.rows} rows of table "${tableNames[table]}", from ${name}`);
-      return listing;
+      const doubts = Array.from(listing(), (row) => isAmbiguous(source, table, row));
+      if (!doubts.includes(true)) {
+        this.#report("recovered", `${digest.rows} rows of table "${tableNames[table]}", from ${source.name}`);
+        return listing;
+      }
+      ambiguous ??= function* (): Generator<StoredRow> {
+        let at = 0;
+        for (const row of listing()) yield { ...row, isAmbiguous: doubts[at++] === true };
+      };
     }
-    return undefined;
+    return ambiguous;
   }
 
   /** Each with a checksum. */
@@ -116,5 +145,16 @@ export class MendedRows {
       if (left-- === 0) return;
       yield { ...row, checksum: row.checksum ?? rowChecksum(this.#crc32c, row.key, row.value) };
     }
+  }
+}
+
+function isAmbiguous({ isUnreliable }: NamedRows, table: number, row: StoredRow): boolean {
+  if (isUnreliable !== true || table !== keyTable) return row.isAmbiguous === true;
+  try {
+    const { key, value } = decodeRecord(row.value);
+    return embedsCrc(key) || embedsCrc(value);
+  } catch {
+    // The survey reports a row that is no record.
+    return false;
   }
 }

@@ -117,6 +117,10 @@ export async function rebuild(
       hasLostState: !tables.isExact,
       isGeneral: keys.hasUnknownRows,
       keys: [...keys.lost.keys(), ...keys.uncertain.keys()],
+      versions: new Set([
+        ...keys.uncertain.keys(),
+        ...[...keys.lost].flatMap(([key, put]) => (put.isVersionInDoubt ? [key] : [])),
+      ]),
     };
     return { ...state, backend, flaws, standInValue, standInLeases, assumesAuth };
   } catch (error) {

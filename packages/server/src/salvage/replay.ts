@@ -1,6 +1,7 @@
 /**
  * Applies entries to a state that may have lost rows. An entry whose result depends on something lost may then have
- * another result than it had, so whatever it can write is reported as uncertain.
+ * another result than it had, so whatever it can write is reported as uncertain. So is a key whose version or revisions
+ * may differ, since clients compare them.
  */
 
 import { emptyBytes, latin1FromBytes } from "@etcd-ts/api";
@@ -11,9 +12,9 @@ import {
   type TxnRequest,
 } from "@etcd-ts/api/etcdserverpb";
 import { type Entry, EntryType } from "@etcd-ts/raft";
-import type { StateMachine } from "@etcd-ts/store";
+import type { MemberState } from "../member/member-parts.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
-import type { Report } from "./findings.js";
+import { keyNamed, type Report } from "./findings.js";
 
 interface Keys {
   readonly key: Uint8Array;
@@ -28,11 +29,13 @@ export interface Flaws {
   readonly isGeneral: boolean;
   /** These keys are lost or uncertain. */
   readonly keys: readonly string[];
+  /** Those of them whose version may be wrong. */
+  readonly versions: ReadonlySet<string>;
 }
 
 /** Returns whether an entry that turns authentication on or off may have had another effect. */
 export async function replay(
-  { backend, machine }: { readonly backend: BufferedBackend; readonly machine: StateMachine },
+  { backend, machine, mvcc }: Pick<MemberState, "machine" | "mvcc"> & { readonly backend: BufferedBackend },
   entries: readonly Entry[],
   flaws: Flaws,
   report: Report,
@@ -40,6 +43,7 @@ export async function replay(
   const options = { shouldApply: true, wantsResult: () => false, nowMs: 0 };
   let isGeneral = flaws.isGeneral || flaws.hasLostState;
   let mayHaveAuth = false;
+  const renumbered = new Set<string>();
   for (const entry of entries) {
     if (entry.type !== EntryType.normal) {
       machine.sealEntry(entry.index, entry.term);
@@ -54,9 +58,17 @@ export async function replay(
       ? flaws.hasLostState || reads.length > 0 || outcome?.kind === "refused"
       : reads.some((read) => flaws.keys.some((key) => isAmong(key, read)));
     if (isDoubtful) reportEffects(entry, request, "depends on lost data", report);
+    for (const key of putsOf(entry).map((put) => latin1FromBytes(put.key))) {
+      if (isDoubtful) renumbered.delete(key);
+      else if (isGeneral || flaws.versions.has(key)) renumbered.add(key);
+    }
     if ((request.authEnable ?? request.authDisable) !== undefined) mayHaveAuth ||= isDoubtful;
     // From here on the revisions may differ, too. The lease of a lost key is not known.
     isGeneral ||= isDoubtful || request.leaseRevoke !== undefined;
+  }
+  for (const key of renumbered) {
+    if (mvcc.view().locate(key) === undefined) continue;
+    report("uncertain", ...keyNamed(key), ": its version and revisions depend on lost data");
   }
   return mayHaveAuth;
 }

@@ -12,6 +12,8 @@ export interface StoredRow {
   readonly checksum: number | undefined;
   /** The row is known not to match its checksum. */
   readonly isDamaged: boolean;
+  /** It replaces a damaged row and matches its checksum, but another value that may have been written does so too. */
+  readonly isAmbiguous?: boolean;
 }
 
 /** The rows with lo ≤ key < hi, of which not even the keys are known. */
@@ -87,7 +89,7 @@ export function withBitCorrected(
 }
 
 /** CRC-32C's polynomial, with the bits reversed. */
-const polynomial = 0x82f63b78 | 0;
+export const polynomial: number = 0x82f63b78 | 0;
 
 /**
  * The value with the one bit flipped back that would account for the damage, and that bit's byte. A CRC is linear: a bit

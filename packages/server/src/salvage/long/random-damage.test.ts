@@ -63,7 +63,7 @@ test.each([1, 2] as const)(
       const listed = `round ${round}: ${one.lines.join("\n")}`;
       expect(one.isAuthEnabled, listed).toBe(true);
       for (const key of Object.keys({ ...truth.values, ...one.values })) {
-        if (one.values[key] === truth.values[key]) continue;
+        if (one.values[key] === truth.values[key] && one.revisions[key] === truth.revisions[key]) continue;
         if (one.values[key] === undefined) expect(listed).toMatch(/^(round \d+: )?(lost|uncertain)/m);
         else expect(listed).toContain(`uncertain: key "${key}"`);
       }

@@ -13,7 +13,7 @@ import { keyTable } from "../../storage/checksums/verify-tables.js";
 import { unconfirmedRecord, writeDataRecord } from "../../storage/data-record.js";
 import { objectionToDamage } from "../acceptance.js";
 import { damage, env, flipAt, salvaged, writeDirectory } from "../testing/directories.js";
-import { auth, del, noise, put } from "../testing/requests.js";
+import { auth, del, noise, put, withCrc } from "../testing/requests.js";
 
 const parent = mkdtempSync(`${tmpdir()}/etcd-salvage-`);
 afterAll(() => rmSync(parent, { recursive: true }));
@@ -22,6 +22,7 @@ let count = 100;
 const directory = (requests, options?) =>
   writeDirectory(`${parent}/${count++}`, requests, { purged: options?.applied ?? requests.length, ...options });
 
+const otherRevisions = (key) => `uncertain: key "${key}": its version and revisions depend on lost data`;
 const flipValue = (dataDir, value) => flipAt(dataDir, value.slice(-16), 0, 0x10);
 
 function contents(dataDir) {
@@ -142,7 +143,7 @@ describe.each([1, 2] as const)("format %i", (format) => {
     flipValue(dataDir, noise("new"));
     const { values, lines } = await salvaged([dataDir]);
     expect(values).toEqual({ "k-a": "again", "k-c": "of c" });
-    expect(lines).toEqual(['uncertain: key "y": entry 7 of the log depends on lost data']);
+    expect(lines).toEqual(['uncertain: key "y": entry 7 of the log depends on lost data', otherRevisions("k-a")]);
   });
 
   test("three directories with different damage, blocks and applied indexes lose nothing", async () => {
@@ -307,7 +308,10 @@ describe("the name in the damaged first row of a key", () => {
 
   test.each([
     [[], [`lost: key "nb-1": ${damaged}; the name may be wrong`]],
-    [[put("nb-1", "v")], [`lost: an earlier value of key "nb-1": ${damaged}; the name may be wrong`]],
+    [
+      [put("nb-1", "v")],
+      [otherRevisions("nb-1"), `lost: an earlier value of key "nb-1": ${damaged}; the name may be wrong`],
+    ],
     [
       [put("na-1", "v", { ignoreLease: true })],
       ['uncertain: key "na-1": entry 2 of the log depends on lost data', expect.stringMatching(/may be wrong$/)],
@@ -486,6 +490,101 @@ describe("a damaged row whose entry is still in the log", () => {
     const truth = await salvaged([dataDir]);
     destroyBlock(dataDir, tableNames.indexOf(table));
     expect(await salvaged([dataDir])).toEqual({ ...truth, lines: [recovered] });
+  });
+});
+
+describe("values that hold their own CRC-32C", () => {
+  const [written, refused] = [withCrc(noise("written")), withCrc(noise("refused"))];
+  const create = (value) => ({
+    txn: {
+      compare: [{ key: bytes("k"), target: 1, targetUnion: { kind: "createRevision", value: 0 } }],
+      success: [{ request: { kind: "requestPut", value: put("k", value).put } }],
+    },
+  });
+  const history = [put("a", "1"), create(written), create(refused)];
+  const spoil = (dataDir, count) => {
+    for (let at = 0; at < count; at++) flipAt(dataDir, written.slice(0, 16), 600 + at, 0x5a);
+  };
+  const recovered = [expect.stringMatching(/^recovered: /)];
+  const uncertain = [expect.stringMatching(/^uncertain: key "k": .*same checksum/)];
+
+  describe.each([1, 2] as const)("in format %i", (format) => {
+    test.each([
+      ["a whole log decides", 0, 50, written, recovered],
+      ["a row with one damaged byte decides", 1, 1, written, recovered],
+      ["the more similar value is uncertain", 1, 50, written, uncertain],
+      ["the only value in the log is uncertain", 2, 1, refused, uncertain],
+    ])("%s", async (_, purged, count, k, lines) => {
+      const dataDir = await directory(history, { format, purged });
+      spoil(dataDir, count);
+      expect(await salvaged([dataDir])).toMatchObject({ values: { k }, lines });
+    });
+  });
+
+  test("the written value is found before many refused ones", async () => {
+    const dataDir = await directory([...history, ...Array(600).fill(create(refused))], { purged: 1 });
+    spoil(dataDir, 1);
+    expect(await salvaged([dataDir])).toMatchObject({ values: { k: written }, lines: recovered });
+  });
+
+  test("a header and padding do not hide the CRC", async () => {
+    const dataDir = await directory(
+      [written, refused].map((value) => create(`head${value}\n`)),
+      { purged: 1 },
+    );
+    spoil(dataDir, 1);
+    expect((await salvaged([dataDir])).lines).toEqual(uncertain);
+  });
+
+  test("a key is not replaced by another one with the same checksum", async () => {
+    const requests = [put(withCrc("k1"), written), put(withCrc("k2"), written, { ignoreLease: true })];
+    const dataDir = await directory(requests, { purged: 1 });
+    spoil(dataDir, 1);
+    expect(await salvaged([dataDir])).toMatchObject({ keys: 0, lines: [expect.stringMatching(/^lost: key "k1/)] });
+  });
+
+  test("a lost block is uncertain if the log was applied from a put that repeats", async () => {
+    const round = (name) => [put("start", "v"), put("k", withCrc(name))];
+    const filler = Array.from({ length: 127 }, (_, i) => put(`f${i}`, "v"));
+    const alarm = { alarm: { action: 1, memberId: 1n, alarm: 1 } };
+    const requests = [...filler, ...round("A"), alarm, ...round("B"), { alarm: { ...alarm.alarm, action: 2 } }];
+    const dataDir = await directory(requests, { purged: 1 });
+    destroyBlock(dataDir, keyTable, 1);
+    expect((await salvaged([dataDir])).lines).toEqual(uncertain);
+  });
+
+  test("directories that differ in them have different histories, and an outvoted one proves nothing", async () => {
+    const [dataDir, other] = [await directory([put("k", written)]), await directory([put("k", refused)])];
+    await expect(salvaged([dataDir, other])).rejects.toThrow("have different histories");
+    const finding = { kind: "outvoted", text: "" } as const;
+    await writeDataRecord(env.disk, `${other}/member/lmdb-1`, { ...unconfirmedRecord, state: "damaged", finding });
+    spoil(dataDir, 1);
+    expect((await salvaged([dataDir, other])).lines).toContainEqual(uncertain[0]);
+  });
+});
+
+describe("versions and revisions after a loss", () => {
+  const history = [
+    { leaseGrant: { id: 5n, ttl: 100 } },
+    put("k-a", noise("old")),
+    put("k-a", noise("new"), { lease: 5n }),
+  ];
+  const ofValue = (dataDir) => flipValue(dataDir, noise("new"));
+  const ofHead = (offset) => (dataDir) => flipAt(dataDir, "k-a\x10\x02\x18\x03", offset, 0x5a);
+
+  test.each([
+    ["a lost value", ofValue, [put("k-a", "v"), put("b", "v")], []],
+    ["a damaged version", ofHead(8), [put("k-a", "v"), put("b", "v")], ["k-a"]],
+    ["an unreadable row", ofHead(5), [put("k-a", "v"), put("b", "v"), del("b")], ["k-a"]],
+    ["the end of a lost key's lease", ofValue, [{ leaseRevoke: { id: 5n } }, put("b", "v")], ["b"]],
+    ["a lost last block", (dataDir) => destroyBlock(dataDir, keyTable), [put("b", "v")], ["b"]],
+  ])("are listed where they differ after %s", async (_, spoil, tail, keys) => {
+    const dataDir = await directory([...history, ...tail], { applied: history.length });
+    const truth = await salvaged([dataDir]);
+    spoil(dataDir);
+    const { values, revisions, lines } = await salvaged([dataDir]);
+    expect(Object.keys(values).filter((key) => revisions[key] !== truth.revisions[key])).toEqual(keys);
+    expect(lines.filter((line) => line.startsWith("uncertain"))).toEqual(keys.map(otherRevisions));
   });
 });
 

@@ -132,6 +132,8 @@ export interface Outcome extends Salvaged {
   readonly lines: readonly string[];
   /** The live keys. */
   readonly values: Readonly<Record<string, string>>;
+  /** The create revision, mod revision and version of each key. */
+  readonly revisions: Readonly<Record<string, string>>;
   /** The other buckets. */
   readonly rows: Readonly<Record<string, Readonly<Record<string, string>>>>;
 }
@@ -155,13 +157,15 @@ export async function salvaged(dataDirs: readonly string[], options: Partial<Sal
   }
 }
 
-async function contentsOf(path: string): Promise<Pick<Outcome, "values" | "rows">> {
+async function contentsOf(path: string): Promise<Pick<Outcome, "values" | "revisions" | "rows">> {
   const file = await env.disk.open(path, "read");
   const image = new ImageFile(file, (await file.size()) - 32);
   const reader = await openImage(image);
   const values: Record<string, string> = {};
+  const revisions: Record<string, string> = {};
   await eachRow(image, reader, "key", (revision, row) => {
-    const { key, value } = decodeRecord(row);
+    const { key, value, createRevision, modRevision, version } = decodeRecord(row);
+    revisions[latin1FromBytes(key)] = `${createRevision} ${modRevision} ${version}`;
     if (isTombstoneKey(revision)) delete values[latin1FromBytes(key)];
     else if (key.length > 0) values[latin1FromBytes(key)] = latin1FromBytes(value);
   });
@@ -174,5 +178,5 @@ async function contentsOf(path: string): Promise<Pick<Outcome, "values" | "rows"
     });
   }
   await file.close();
-  return { values, rows };
+  return { values, revisions, rows };
 }
