@@ -132,9 +132,51 @@ test.each([
   expect(await stored()).toEqual({ "/p/kept": "1", "/pear": "1" });
 });
 
+test.each([
+  "password: !Xk9secret",
+  "password: !Xk9secret x",
+  "password: !Xk9!secret x",
+  "password: *Xk9secret",
+  "password: |Xk9secret",
+  "password: @Xk9secret",
+  "password: {Xk9secret}",
+  'password: "\\UXk9secret"',
+  "password: [{Xk9: 1, Xk9: 2}]",
+  '{"password": Xk9secret}',
+  '{"a": 1 "password": "Xk9secret"}',
+  '{"keys":[{"key":"a","value":"b","Xk9":"secret"}]}',
+  '[{"key":"a","flags":0,"value":"Xk9secret"}]',
+  'PASSWORD=a\nXk9="secret',
+])("--hide-values shows no part of the value in %j", async (file) => {
+  const { exit, out, error } = await ctl("import - --hide-values", file);
+  expect([exit, out, error]).toEqual([3, "", expect.stringMatching(/, line \d: /)]);
+  expect(error).not.toMatch(/Xk9|secret|@/);
+});
+
+test("--exit-code is 8 if there is something to change", async () => {
+  const exitOf = async (flags: string) => (await ctl(`import - --prefix=/p/ ${flags}`, "a=1\n")).exit;
+  expect([await exitOf("--exit-code"), await stored()]).toEqual([8, {}]);
+  expect([await exitOf("--exit-code --apply"), await exitOf("--exit-code")]).toEqual([8, 0]);
+  await client.kv.put("/p/b", "2");
+  expect([await exitOf("--exit-code"), await exitOf("--exit-code --delete"), await exitOf("--delete")]).toEqual([
+    0, 8, 0,
+  ]);
+});
+
+test.each([
+  ["a=1\n", "read as .env"],
+  ["a: 1\n", "read as YAML"],
+  ['[{"key":"a","flags":0,"value":""}]', "read as Consul's export"],
+  ["key,value\na,1\n", "The accepted formats are"],
+  ["; a\n[db]\nport = 1\n", "The accepted formats are"],
+  ["a=1\n[db]\nport=1\n", "The accepted formats are"],
+])("the output for %j names the format", async (file, text) => {
+  expect((await ctl("import -", file)).error).toContain(text);
+});
+
 test("--delete warns of a YAML file that ends within a line", async () => {
   expect((await ctl("import - --prefix=/p/ --delete", "a: 1\nb: 2")).error).toContain("cut short");
-  expect((await ctl("import - --prefix=/p/ --delete", "a: 1\nb: 2\n")).error).toBe("");
+  expect((await ctl("import - --prefix=/p/ --delete --format=yaml", "a: 1\nb: 2\n")).error).toBe("");
 });
 
 test("names that repeat the prefix get a warning, and are written if they replace no key", async () => {
@@ -144,7 +186,7 @@ test("names that repeat the prefix get a warning, and are written if they replac
     error: expect.stringContaining("twice, as in p/p/a."),
   });
   expect(await stored()).toEqual({ "p/p/a": "1" });
-  expect((await ctl("import - --prefix=p", "p:\n  a: 1\nb: 2\n")).error).toBe("");
+  expect((await ctl("import - --prefix=p --format=yaml", "p:\n  a: 1\nb: 2\n")).error).toBe("");
   expect((await ctl("import - --prefix=p/", (await ctl("export p/")).out)).error).toBe("");
 });
 
@@ -205,7 +247,7 @@ test.each(["/p/k108", "/p/a-old"])(
   async (key) => {
     await client.kv.put("/p/a-old", "1");
     afterWrite(1, () => client.kv.put(key, "theirs"));
-    const { exit, error } = await ctl("import - --prefix=/p/ --delete --apply", settings(11));
+    const { exit, error } = await ctl("import - --prefix=/p/ --delete --apply --format=env", settings(11));
     expect([exit, ...error.split("\n")]).toEqual([
       1,
       "Stopped after 6 of 12 changes: 6 keys created, 0 changed, 0 deleted.",

@@ -3,13 +3,16 @@
 import { importWords } from "@etcd-ts/ctl/internal/transfer";
 import { both } from "./both.js";
 
+const acceptedFormats =
+  "支持的格式有 JSON、YAML、.env，以及 etcdctl export、etcdctl get --write-out=json 和 consul kv export 的输出。";
+
 export const transferWords = {
   exportKeys: both("Export", "导出"),
   exporting: both("Exporting", "正在导出"),
   importKeys: both("Import", "导入"),
   importHow: both(
-    "Choose a JSON, YAML or .env file, a file exported here, or the output of etcdctl get --write-out=json. You see a preview before anything is written.",
-    "选择 JSON、YAML 或 .env 文件、从这里导出的文件，或 etcdctl get --write-out=json 的输出。写入前会先显示将要更改的内容。",
+    "Choose a JSON, YAML or .env file, a file exported here, or the output of etcdctl get --write-out=json or consul kv export. You see a preview before anything is written.",
+    "选择 JSON、YAML 或 .env 文件、从这里导出的文件，或 etcdctl get --write-out=json、consul kv export 的输出。写入前会先显示将要更改的内容。",
   ),
   importFormat: both("Format", "格式"),
   detectFormat: both("Detect", "自动识别"),
@@ -19,13 +22,13 @@ export const transferWords = {
   ),
   importFormatNotes: both(
     {
-      keys: "Read as an export or as etcdctl's output. Keys keep their full names, whichever folder is open.",
+      keys: "Read as an export or as the output of etcdctl or Consul. Keys keep their full names, whichever folder is open.",
       json: "Read as plain JSON. Nested objects become folders under the prefix.",
       yaml: "Read as YAML. Nested mappings become folders under the prefix, and values are stored as they are written.",
       env: "Read as .env, by the rules of node --env-file. Each variable becomes a key under the prefix. References such as $HOME are not expanded.",
     },
     {
-      keys: "按导出文件或 etcdctl 的输出读取。键按完整名称写入，与当前目录无关。",
+      keys: "按导出文件或 etcdctl、Consul 的输出读取。键按完整名称写入，与当前目录无关。",
       json: "按普通 JSON 读取。嵌套对象成为前缀下的目录。",
       yaml: "按 YAML 读取。嵌套映射成为前缀下的目录，值按原样保存。",
       env: "按 .env 读取，规则与 node --env-file 相同。每个变量成为前缀下的一个键，$HOME 之类的引用不会展开。",
@@ -35,6 +38,7 @@ export const transferWords = {
     cutAtHash: "引号之外的 # 表示注释开始。如果 # 是值的一部分，请给值加上引号：",
     escapedLineFeed: "双引号中的 \\n 表示换行。如果它是路径的一部分，请改用单引号：",
     redefined: "同一名称有多个值时，以最后一个为准：",
+    consulFlags: "etcd 无法保存 Consul 的 flags，以下键的 flags 将被丢弃：",
   }),
   importPrefix: both("Into the prefix", "导入到前缀"),
   importFirst: both("Or import keys from a file.", "也可以从文件导入键。"),
@@ -57,7 +61,7 @@ export const transferWords = {
       noKeys: "文件中没有键。",
       keysOnly: '所有键都没有值，像是 --keys-only 的输出。请去掉该参数重新导出；如果值确实为空，请添加 "value": ""。',
       notEntry: '每个条目都必须是包含 "key" 和 "value" 的对象。',
-      notMapping: "应为名称与值的集合（对象或映射）。如需把整个文件保存为一个值，请新建键并上传该文件。",
+      notMapping: `应为名称与值的集合（对象或映射）。${acceptedFormats}如需把整个文件保存为一个值，请新建键并上传该文件。`,
       badName: "名称必须是非空文本。如果这是 {{ … }} 之类的模板，请加上引号。",
       severalDocuments: "这里开始了第二个 YAML 文档。请把每个文档分别保存为文件再导入。",
       yamlTooLarge: "YAML 文件超过 10 MB。请拆分文件，或转换为 JSON。",
@@ -81,6 +85,8 @@ export const transferWords = {
     badTtl: (field) => `字段 ${field} 必须是 1 到 9,000,000,000 之间的整数秒。`,
     unknownTag: (tag) => `未知标签 ${tag}。请删除它，或给值加上引号。`,
     unknownAlias: (alias) => `前面没有名为 ${alias} 的锚点。如果这是文本，请加上引号。`,
+    otherFormat: (extension) =>
+      `不支持 ${extension} 格式，这一行在 .env 或 YAML 中的含义可能不同。${acceptedFormats}请转换文件，或指定读取格式。`,
     unclosedQuote: (field) => `${field} 的值缺少结束引号。`,
     afterQuote: (field) =>
       `${field} 的值在结束引号之后还有内容，或缺少结束引号。反斜杠不能转义引号，请改用另一种引号。`,

@@ -15,7 +15,8 @@ export const importCommand: Command = {
 Without --apply it only shows the difference. A key is written only if nobody has changed it since the comparison. A large
 import takes several transactions. If it stops halfway, it says what was done, and running it again does the rest.
 
-An export, or the output of "etcdctl get --write-out=json", has whole key names. The names of other files go under --prefix.`,
+An export has whole key names, and so has the output of "etcdctl get --write-out=json" or "consul kv export". The names of
+other files go under --prefix.`,
   examples: `  # Show what would change
   etcdctl import app.json
 
@@ -26,6 +27,7 @@ An export, or the output of "etcdctl get --write-out=json", has whole key names.
   flags: [
     flag("apply", "write the keys; without it nothing is changed"),
     flag("delete", "also delete the keys under --prefix that the file does not have, except those with a lease"),
+    flag("exit-code", "exit with 8 if there are keys to write or delete, also after --apply has done so"),
     stringFlag(
       "format",
       "keys (an export), json, yaml or env; by default it is told by the file's name and content",
@@ -67,6 +69,7 @@ function readOptions([path, surplus]: readonly string[], flags: FlagValues): Imp
     applies: flags.bool("apply"),
     deletes: flags.bool("delete"),
     hidesValues: flags.bool("hide-values"),
+    setsExitCode: flags.bool("exit-code"),
   };
 }
 

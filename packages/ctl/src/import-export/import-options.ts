@@ -13,4 +13,5 @@ export interface ImportOptions {
   readonly applies: boolean;
   readonly deletes: boolean;
   readonly hidesValues: boolean;
+  readonly setsExitCode: boolean;
 }

@@ -5,11 +5,11 @@ import { basename } from "node:path";
 import { ExitCode, ExitError, fileErrorText, type Io } from "@etcd-ts/cli";
 import { asFolder, type ByteText, encodeText } from "../transfer/bytes.js";
 import { decodeFile } from "../transfer/file-text.js";
-import { ImportError } from "../transfer/import-error.js";
+import { ImportError, type ImportProblem } from "../transfer/import-error.js";
 import { fileBytesMax } from "../transfer/import-formats.js";
-import { importWords, problemText } from "../transfer/import-words.js";
+import { acceptedFormats, importWords, problemText, problemTextWithoutValues } from "../transfer/import-words.js";
 import type { Entry } from "../transfer/key-file.js";
-import { type ReadImport, readImport } from "../transfer/read-import.js";
+import { formatOfName, type ReadImport, readImport } from "../transfer/read-import.js";
 import type { ImportOptions } from "./import-options.js";
 import { counted, keyText, listed } from "./import-text.js";
 
@@ -31,6 +31,8 @@ export async function readInput(io: Io, options: ImportOptions): Promise<Input> 
     const bytes = path === "-" ? await io.readInput(fileBytesMax) : await readFile(path);
     if (bytes.length > fileBytesMax) throw new ImportError({ kind: "tooLarge" });
     const file = await readImport({ name: basename(path), bytes }, format, destination, () => import("yaml"));
+    const guess = format === undefined ? guessedFormat(file, path) : undefined;
+    if (guess !== undefined) io.error(`The file is read as ${guess}. To choose the format, add --format.\n`);
     // For an export the prefix means what it meant for `etcdctl export`.
     const prefix = file.format === "keys" ? typed : destination.prefix;
     const outside = file.entries.filter(({ key }) => !key.startsWith(prefix)).map(({ key }) => keyText(key));
@@ -46,11 +48,25 @@ export async function readInput(io: Io, options: ImportOptions): Promise<Input> 
   } catch (error) {
     if (!(error instanceof ImportError)) throw error;
     const { line, problem } = error;
-    // Plain JSON with a list named "keys", such as a set of web keys, looks like a faulty export.
-    const mayBePlain = format === undefined && (problem.kind === "unknownField" || problem.kind === "notEntry");
-    const hint = mayBePlain ? " The file was read as an export. If it is plain JSON, add --format=json." : "";
-    throw refusal(line === undefined ? name : `${name}, line ${line}`, problemText(problem, importWords) + hint);
+    const cause = options.hidesValues ? problemTextWithoutValues(problem) : problemText(problem, importWords);
+    const hint = format === undefined ? formatHint(problem, path) : "";
+    throw refusal(line === undefined ? name : `${name}, line ${line}`, cause + hint);
   }
+}
+
+/** Returns undefined if the file's name states the format, or if etcdctl has written the file. */
+function guessedFormat({ format, isFromConsul }: ReadImport, path: string): string | undefined {
+  if (format === "keys") return isFromConsul === true ? "Consul's export" : undefined;
+  return format === formatOfName(path) ? undefined : { json: "plain JSON", yaml: "YAML", env: ".env" }[format];
+}
+
+function formatHint({ kind }: ImportProblem, path: string): string {
+  // Plain JSON with a list named "keys", such as a set of web keys, looks like a faulty export.
+  if (kind === "unknownField" || kind === "notEntry")
+    return " The file was read as an export. If it is plain JSON, add --format=json.";
+  if (kind === "otherFormat") return " For example, --format=env reads it by the rules of .env.";
+  if (formatOfName(path) !== undefined || (kind !== "yaml" && kind !== "notAssignment")) return "";
+  return ` The file was read as ${kind === "yaml" ? "YAML" : ".env"}. ${acceptedFormats}`;
 }
 
 const partial = "etcdctl get stopped at its --limit, so the file holds only a part of the range.";

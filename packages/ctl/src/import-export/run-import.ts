@@ -13,6 +13,9 @@ import { counted, keyText, listed } from "./import-text.js";
 import { withProgress } from "./progress.js";
 import { readInput } from "./read-input.js";
 
+/** No failure has this code, neither of etcdctl nor of Node, which uses 7. */
+const differenceExitCode = 8;
+
 export async function runImport({ io, connect }: Context, options: ImportOptions): Promise<void> {
   const input = await readInput(io, options);
   const connected = await connect(options.path === "-" ? refusePrompt : undefined);
@@ -27,9 +30,10 @@ export async function runImport({ io, connect }: Context, options: ImportOptions
   } finally {
     process.off("exit", onExit);
   }
-  if (plan.writes.length + plan.deletions.length === 0) io.out("There is nothing to do.\n");
-  else if (options.applies) await apply(io, cluster, plan, options);
+  if (plan.writes.length + plan.deletions.length === 0) return io.out("There is nothing to do.\n");
+  if (options.applies) await apply(io, cluster, plan, options);
   else io.out("Nothing was changed. To make these changes, add --apply.\n");
+  if (options.setsExitCode) throw new ExitError(differenceExitCode, "");
 }
 
 async function refusePrompt(): Promise<string> {

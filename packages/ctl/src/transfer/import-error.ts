@@ -25,6 +25,7 @@ export type FieldProblem =
   | "badTtl"
   | "unknownTag"
   | "unknownAlias"
+  | "otherFormat"
   | "unclosedQuote"
   | "afterQuote";
 

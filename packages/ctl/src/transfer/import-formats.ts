@@ -1,4 +1,4 @@
-/** `keys` is the export format, or etcdctl's JSON output. Its keys have their full names. */
+/** `keys` is the export format, etcdctl's JSON output, or Consul's export. Its keys have their full names. */
 export const importFormats = ["keys", "json", "yaml", "env"] as const;
 export type ImportFormat = (typeof importFormats)[number];
 

@@ -14,11 +14,15 @@ export interface ImportWords {
   readonly importDuplicate: (key: string) => string;
 }
 
+export const acceptedFormats =
+  "The accepted formats are JSON, YAML, .env, and the output of etcdctl export, etcdctl get --write-out=json and consul kv export.";
+
 export const importWords: ImportWords = {
   importCaveats: {
     cutAtHash: "Outside quotes, # begins a comment. Put the value in quotes if the # belongs to it:",
     escapedLineFeed: "In double quotes, \\n is a line break. Use single quotes if it belongs to a path:",
     redefined: "The last value counts where a name is given several:",
+    consulFlags: "etcd has no place for Consul's flags, so these keys lose theirs:",
   },
   importProblems: {
     encoding: "The file is not valid UTF-8 or UTF-16 text. If it is in GBK or Windows-1252, save it as UTF-8.",
@@ -29,7 +33,7 @@ export const importWords: ImportWords = {
     keysOnly:
       'No key has a value, as in the output of --keys-only. Run etcdctl without that flag, or add "value": "" if the values are empty.',
     notEntry: 'Each entry must be an object with "key" and "value".',
-    notMapping: "Expected names with values, as in an object or a mapping.",
+    notMapping: `Expected names with values, as in an object or a mapping. ${acceptedFormats}`,
     badName: "A name must be text that is not empty. If this is a template such as {{ … }}, put it in quotes.",
     severalDocuments: "A second YAML document begins here. Import each from a file of its own.",
     yamlTooLarge: "The YAML file is larger than 10 MB. Split it, or convert it to JSON.",
@@ -53,6 +57,8 @@ export const importWords: ImportWords = {
     badTtl: (field) => `The field ${field} must be a whole number of seconds, from 1 to 9,000,000,000.`,
     unknownTag: (tag) => `The tag ${tag} is unknown. Remove it, or put the value in quotes.`,
     unknownAlias: (alias) => `No earlier anchor is named ${alias}. If this is text, put it in quotes.`,
+    otherFormat: (extension) =>
+      `The format ${extension} is not supported, and this line may mean something else in .env or YAML. ${acceptedFormats} Convert the file, or choose the format to read it in.`,
     unclosedQuote: (field) => `The value of ${field} has no closing quote.`,
     afterQuote: (field) =>
       `The value of ${field} goes on after its closing quote, or lacks one. A backslash does not escape a quote: put the value in another kind of quotes.`,
@@ -68,4 +74,23 @@ export function problemText(problem: ImportProblem, words: ImportWords): string 
   if (problem.kind === "yaml") return words.importYamlSyntax(problem.detail.slice(0, 200));
   if (problem.kind === "duplicateKey") return words.importDuplicate(problem.key);
   return words.importProblems[problem.kind];
+}
+
+/** The field of these problems is one of our own words. */
+const ownFields: readonly FieldProblem[] = [
+  "missingField",
+  "notString",
+  "notBase64",
+  "badLease",
+  "badTtl",
+  "otherFormat",
+];
+
+/** In a malformed file, even what the parser takes for a name may be part of a value, as in `password: {secret}`. */
+export function problemTextWithoutValues(problem: ImportProblem): string {
+  if (problem.kind === "syntax" && problem.near !== "") return "Invalid JSON.";
+  if (problem.kind === "yaml") return "Invalid YAML.";
+  if ("field" in problem && !ownFields.includes(problem.kind))
+    return importWords.importFieldProblems[problem.kind]("(hidden)");
+  return problemText(problem, importWords);
 }

@@ -99,3 +99,60 @@ test("an export is not taken for one YAML setting because of its file's name", a
   await expect(read("app.yaml", "keys:\n  - key: p/a\n    value: 1\n")).rejects.toThrow("notKeyFile");
   expect(await values("app.yaml", "keys: [a, b]\n")).toEqual({ keys: '["a","b"]' });
 });
+
+test.each([
+  ...["t=Issue #42", "u=https\\://host", 'q="a"', "s=a ", "!c=d", "k:x=y", "export e=1", "l=a\\\n  m=b"].map((line) => [
+    "app.properties",
+    line,
+  ]),
+  ["env.PROPERTIES.example", "t=a#b"],
+  ...["t=a ; b", ";c=d", "t=Issue #42", "  more=text"].map((line) => ["app.ini", line]),
+  ...['t="a\\tb"', '"q"=1', "d.e=1", 'l=["#"]'].map((line) => ["app.toml", line]),
+  ["app.tfvars", "n=1 // one"],
+  ...["t=a#b", 'p="$HOME"', 'n="a\\nb"'].map((line) => ["env.sh", line]),
+])("%s with %j is read as .env only if that is chosen", async (name, line) => {
+  await expect(read(name, `a=1\n${line}\n`)).rejects.toThrow("line 2: otherFormat");
+  expect(await values(name, `a=1\n${line}\n`, "env")).toMatchObject({ a: "1" });
+});
+
+test.each([
+  ["app.properties", "t: Issue #42"],
+  ["app.properties", "db:\n  port: 1"],
+  ["app.ini", "[db]\nport=1"],
+  ["app.csv", "url,host?a=b"],
+  ["app.csv", "key,value\na,1"],
+])("%s with %j is refused", async (name, file) => {
+  await expect(read(name, file)).rejects.toThrow("otherFormat");
+});
+
+test.each([
+  ["app.properties", "# c\r\na=0\r\n\r\n  a = é b\r\n"],
+  ["app.properties", "a: é b"],
+  ["app.ini", "a = é b \n"],
+  ["app.toml", 'a = "é b" # c'],
+  ["env.sh", "#!/bin/sh\nexport a='é b' # c"],
+  ["app.properties.env", "a=é b # c"],
+  ["cloud.cfg", "a: 'é b'"],
+])("%s with %j means the same in both formats, and is read", async (name, file) => {
+  expect(await values(name, file)).toEqual({ a: encodeText("é b") });
+});
+
+test("Consul's export keeps its names and bytes, and its flags are reported", async () => {
+  const entries = [
+    { key: "app/", flags: 0, value: "" },
+    { key: "app/é", flags: 42, value: "AP8B", namespace: "default", partition: "default" },
+  ];
+  for (const name of ["kv.json", "kv.yaml", "-"]) {
+    expect(await read(name, JSON.stringify(entries, undefined, "\t"))).toMatchObject({
+      format: "keys",
+      entries: [
+        { key: "app/", value: "" },
+        { key: encodeText("app/é"), value: "\0\xff\x01" },
+      ],
+      caveats: new Map([["consulFlags", ["app/é"]]]),
+    });
+  }
+  await expect(read("-", "[]")).rejects.toThrow("noKeys");
+  // Without Consul's flags, nothing says that the value is in base64.
+  await expect(read("-", '[{"key":"a","value":"true"}]')).rejects.toThrow("notMapping");
+});

@@ -6,8 +6,9 @@ import { ImportError } from "./import-error.js";
 import type { ImportFormat } from "./import-formats.js";
 import { JsonDocument } from "./json-document.js";
 import { jsonSettings } from "./json-settings.js";
-import { type KeyFile, readKeyFile } from "./read-key-file.js";
-import { type Caveat, caveatsOf, type Destination, entriesOf, type Setting } from "./settings.js";
+import { otherFormatOf, readIfSame } from "./other-formats.js";
+import { isConsulExport, type KeyFile, readConsulExport, readKeyFile } from "./read-key-file.js";
+import { caveatsOf, type Destination, entriesOf, type Setting } from "./settings.js";
 import { type LoadYaml, yamlSettings } from "./yaml-settings.js";
 
 export interface ImportFile {
@@ -17,7 +18,7 @@ export interface ImportFile {
 
 export interface ReadImport extends KeyFile {
   readonly format: ImportFormat;
-  readonly caveats?: ReadonlyMap<Caveat, readonly string[]>;
+  readonly isFromConsul?: boolean;
 }
 
 /** Throws `ImportError`. */
@@ -31,15 +32,16 @@ export async function readImport(
   const format = chosen ?? guessFormat(name, text);
   try {
     const document = format === "keys" || format === "json" ? new JsonDocument(text) : undefined;
+    if (document !== undefined && isConsulExport(document)) {
+      return { format: "keys", isFromConsul: true, ...readConsulExport(document) };
+    }
     if (document !== undefined && (chosen === undefined ? isKeyFile(document) : chosen === "keys")) {
       return { format: "keys", ...readKeyFile(document) };
     }
-    const settings =
-      document !== undefined
-        ? jsonSettings(document)
-        : format === "env"
-          ? envSettings(text)
-          : await yamlSettings(text, loadYaml);
+    const other = chosen === undefined ? otherFormatOf(name, format) : undefined;
+    const readText = async (): Promise<readonly Setting[]> =>
+      format === "env" ? envSettings(text) : yamlSettings(text, loadYaml);
+    const settings = document ? jsonSettings(document) : await (other ? readIfSame(other, text, readText) : readText());
     if (chosen === undefined && isExportInYaml(settings)) throw new ImportError({ kind: "notKeyFile" });
     const jsonValueCount = settings.filter(({ isJson }) => isJson).length;
     const entries = entriesOf(settings, destination);
@@ -53,10 +55,18 @@ export async function readImport(
 function guessFormat(name: string, text: string): ImportFormat {
   // JSON is valid YAML, so an export that was saved under such a name would become one value.
   if (/^\s*\{\s*"(keys"\s*:\s*\[|header"\s*:\s*\{\s*"cluster_id")/.test(text)) return "json";
-  if (/\.ya?ml$/i.test(name)) return "yaml";
-  if (/\.json$/i.test(name) || /^\s*\{/.test(text)) return "json";
+  if (/^\s*\[\s*(\{\s*"|\])/.test(text)) return "json";
+  const named = formatOfName(name);
+  if (named !== "yaml" && /^\s*\{/.test(text)) return "json";
   const firstLine = /^[ \t]*[^\s#].*/m.exec(text)?.[0] ?? "";
-  return /(^|\.)env(\.|$)/i.test(name) || /^\s*(export\s+)?[^\s:=]+\s*=/.test(firstLine) ? "env" : "yaml";
+  return named ?? (/(^|\.)env(\.|$)/i.test(name) || /^\s*(export\s+)?[^\s:=]+\s*=/.test(firstLine) ? "env" : "yaml");
+}
+
+/** Returns the format that the name's last extension states. Any other format is a guess. */
+export function formatOfName(name: string): ImportFormat | undefined {
+  if (/\.ya?ml$/i.test(name)) return "yaml";
+  if (/\.json$/i.test(name)) return "json";
+  return /\.env$/i.test(name) ? "env" : undefined;
 }
 
 /** A faulty export must be refused, not taken for settings with the name `keys`. */

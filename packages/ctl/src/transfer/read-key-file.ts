@@ -1,5 +1,5 @@
 /**
- * Reads the console's export format, or the output of `etcdctl get --write-out=json`. Every value is
+ * Reads the console's export format, or the output of `etcdctl get --write-out=json` or `consul kv export`. Every value is
  * either read exactly or refused with its cause and line; nothing is guessed.
  */
 
@@ -9,6 +9,7 @@ import { ImportError } from "./import-error.js";
 import type { JsonDocument, Node } from "./json-document.js";
 import { compactJson } from "./json-tokens.js";
 import type { Entry, EntryLease } from "./key-file.js";
+import type { Caveat } from "./settings.js";
 
 export interface KeyFile {
   readonly entries: readonly Entry[];
@@ -16,6 +17,7 @@ export interface KeyFile {
   readonly jsonValueCount: number;
   /** etcdctl stopped at its `--limit`, so the file lacks some keys of the range. */
   readonly isPartial: boolean;
+  readonly caveats?: ReadonlyMap<Caveat, readonly string[]>;
 }
 
 /** Throws `ImportError`. */
@@ -38,6 +40,37 @@ export function readKeyFile(document: JsonDocument): KeyFile {
     jsonValueCount: read.filter(({ form }) => form === "json").length,
     isPartial: fields.get("more")?.value === true,
   };
+}
+
+/** Only the field `flags` tells it from a list of keys whose values are not in base64. */
+export function isConsulExport(document: JsonDocument): boolean {
+  const { type, children: [first] = [] } = document.root;
+  return type === "array" && (first === undefined || (first.type === "object" && document.fields(first).has("flags")));
+}
+
+/** Source: consul command/kv/impexp/kvimpexp.go. */
+const consulFields = ["key", "flags", "value", "namespace", "partition"];
+
+/** Throws `ImportError`. */
+export function readConsulExport(document: JsonDocument): KeyFile {
+  const flagged: string[] = [];
+  const read = (document.root.children ?? []).map((node): ReadEntry => {
+    const fields = document.fields(node, consulFields);
+    const required = (field: string): Node => {
+      const found = fields.get(field);
+      if (found === undefined) throw document.error({ kind: "missingField", field }, node);
+      return found;
+    };
+    const key = document.text(required("key"), "key");
+    if (key === "") throw document.error({ kind: "missingField", field: "key" }, node);
+    if (Number(required("flags").value) !== 0) flagged.push(showKey(key.slice(0, 200)));
+    // Consul's HTTP API gives an empty value as null.
+    const value = required("value").type === "null" ? "" : document.base64(required("value"), "value");
+    return { node, entry: { key, value }, form: "string" };
+  });
+  if (read.length === 0) throw new ImportError({ kind: "noKeys" });
+  const caveats = new Map<Caveat, readonly string[]>(flagged.length > 0 ? [["consulFlags", flagged]] : []);
+  return { entries: withoutRepeats(document, read), jsonValueCount: 0, isPartial: false, caveats };
 }
 
 interface ReadEntry {

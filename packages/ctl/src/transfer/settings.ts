@@ -5,7 +5,7 @@ import { ImportError } from "./import-error.js";
 import type { Entry } from "./key-file.js";
 
 /** A rule of the file's format that has made a value differ from what its author may have meant. */
-export type Caveat = "cutAtHash" | "escapedLineFeed" | "redefined";
+export type Caveat = "cutAtHash" | "escapedLineFeed" | "redefined" | "consulFlags";
 
 export interface Setting {
   /** The names from the top of the file down to the value. */
