@@ -99,3 +99,9 @@ it("the examples of the SDK's page compile and run", async () => {
     await server.close();
   }
 });
+
+it("the first example is plain JavaScript, and none has syntax that Node 20 lacks", () => {
+  const check = spawnSync(process.execPath, ["--input-type=module", "--check"], { input: examples[0] });
+  expect(check.status).toBe(0);
+  expect(examples.join()).not.toContain("await using");
+});

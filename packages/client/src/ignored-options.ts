@@ -36,6 +36,10 @@ function isGiven(name: string, value: unknown): boolean {
 
 /** In Consul and NATS KV, the version 0 asks for a key that does not exist. */
 function asksForSomething(name: string, value: unknown): boolean {
+  // Ascending order by key is what a read gives anyway.
+  if (/order|sort|dir/i.test(name) && typeof value === "string" && /^(asc(end(ing)?)?|key|none)$/i.test(value))
+    return false;
+  if (name === "ascending" || name === "ScanIndexForward") return value === false;
   return Boolean(value) || (value === 0 && (name === "cas" || name === "previousSeq"));
 }
 
@@ -65,6 +69,12 @@ export function warnOfEntriesAsConditions(conditions: readonly object[]): void {
     );
   }
 }
+
+/** Names for the direction of a list, as in SQL builders, etcd3, CouchDB, DynamoDB. */
+export const otherDirectionNames: string =
+  "order sortOrder sort_order direction sortDirection desc descend descending ascending backward backwards ScanIndexForward";
+/** Names for what a list is sorted by. */
+export const otherSortNames = "orderBy order_by sortBy sort_by sortTarget sort_target";
 
 /** Names for an expiry, as in Deno KV, node-redis, Cloudflare KV, memjs, cookies. */
 export const otherExpiryNames: string =

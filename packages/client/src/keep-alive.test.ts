@@ -37,7 +37,12 @@ describe("keepalives", () => {
     await server.clock.advance(200);
     expect(keepAlive.lost.aborted).toBe(true);
     expect((await keepAlive.next()).value).toMatchObject({ ttl: 6 });
-    await expect(keepAlive.next()).rejects.toMatchObject({ reason: "leaseNotFound" });
+    await expect(keepAlive.next()).rejects.toMatchObject({
+      reason: "leaseNotFound",
+      code: 5,
+      outcome: "notDone",
+      message: "the lease was not renewed in time",
+    });
   });
 
   it("count the time of a lease from the request that was granted, not from the answer", async () => {

@@ -269,7 +269,9 @@ export class KeepAliveStream {
     if (renewal === undefined) return false;
     if (renewal.deadline > this.#caller.clock.now()) return renewal.isDeadlineKnown;
     const cause = new Error(`the lease was not renewed in time${this.#why}`);
-    this.#lose(renewal, new EtcdError(errorSpecs.leaseNotFound, cause));
+    // No server has said that the lease is gone, but programs recognise any lost lease by this code and reason.
+    const error = new EtcdError({ ...errorSpecs.leaseNotFound, message: cause.message, outcome: "notDone" }, cause);
+    this.#lose(renewal, Object.assign(error, { reason: "leaseNotFound" }));
     return false;
   }
 

@@ -18,7 +18,14 @@ import {
   RangeRequest_SortOrder,
   RangeRequest_SortTarget,
 } from "@etcd-ts/api/etcdserverpb";
-import { otherConditionRules, otherTtlRules, warnOfEntriesAsConditions } from "./ignored-options.js";
+import {
+  ignored,
+  otherConditionRules,
+  otherDirectionNames,
+  otherSortNames,
+  otherTtlRules,
+  warnOfEntriesAsConditions,
+} from "./ignored-options.js";
 import { type Bytes, type RangeOptions, toBytes, wireRange } from "./keys.js";
 import {
   type Advice,
@@ -131,6 +138,15 @@ export const requestRules: Rules = {
   onInterrupted: is.function,
 };
 
+const getRules: Rules = {
+  ...requestRules,
+  ...ignored(
+    `${otherDirectionNames} ${otherSortNames} reverse`,
+    'use "sort", such as { by: "KEY", order: "DESCEND" }',
+    ["sort"],
+  ),
+};
+
 const conditionAdvice = "use a transaction with a condition, or a keyspace";
 /** Beside a range a revision is no condition: the object was made for a read of that range. */
 const noRevision: Advice = (value, { prefix, fromKey, rangeEnd }) =>
@@ -174,7 +190,7 @@ const txnRules: Rules = {
 };
 
 export function rangeRequest(key: Bytes, given: GetOptions = {}): RangeRequestInit {
-  const options = checkOptions("get", given, requestRules);
+  const options = checkOptions("get", given, getRules);
   const { sort } = options;
   // Keys come in ascending order anyway, and a server can do without a sort.
   const sorted = sort !== undefined && !(sort.by === "KEY" && sort.order === "ASCEND");

@@ -3,7 +3,14 @@
  * give a wrong result, because programs pass one object to several methods. tests/e2e/sampled/sdk-options.test.ts has the table.
  */
 
-import { ignored, otherConditionRules, otherExpiryNames, otherTtlRules } from "../ignored-options.js";
+import {
+  ignored,
+  otherConditionRules,
+  otherDirectionNames,
+  otherExpiryNames,
+  otherSortNames,
+  otherTtlRules,
+} from "../ignored-options.js";
 import type { Compare, ExpiringOp, Txn } from "../ops.js";
 import {
   type Advice,
@@ -27,6 +34,7 @@ const asFence = "use commit({ if: [lock.fence], then: [...] })";
 const notAnOption = 'a condition belongs in "if" of commit';
 const oneKeyOnly = "a condition applies to one key";
 const notInUpdate = 'update compares the revision that it has read; use put with "ifRevision"';
+const byKey = 'entries are sorted by key; for descending order, use "reverse: true"';
 const wholeHistory = "it yields all changes, oldest first";
 
 const expiry: Rules = { lease: is.id, ttl: is.positive, ...otherTtlRules('use "ttl", in seconds') };
@@ -70,6 +78,9 @@ const listed: Rules = {
   ...counted,
   ...ignored("offset skip", 'use page with "cursor"', ["cursor"]),
   ...ignored("keyOnly keys_only onlyKeys", 'use "keysOnly"', ["keysOnly"]),
+  ...ignored(`${otherDirectionNames} sort`, byKey, ["reverse"]),
+  ...ignored(otherSortNames, byKey),
+  ...ignored("take maxKeys MaxKeys maxResults", 'use "limit"', ["limit"]),
   reverse: is.boolean,
   // Releases without the option took any value, and ignoring one only transfers more.
   keysOnly: { ...is.boolean, isLenient: true },
@@ -113,6 +124,7 @@ export const rulesOf: Readonly<Record<Method, Rules>> = {
     ...lenientCallRules,
     revision: noRevision('use get with "revision"'),
     fromRevision: (value) => (Number(value) > 1 ? 'use watchKey with "fromRevision"' : undefined),
+    ...ignored(`${otherDirectionNames} ${otherSortNames} sort`, wholeHistory),
     limit: whenSet(wholeHistory),
     reverse: whenSet(wholeHistory),
   },

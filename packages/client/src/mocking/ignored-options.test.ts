@@ -60,6 +60,14 @@ it.each([
   [/"ifAvailable".*tryLock/, ({ etcd }) => etcd.lock("l", { ifAvailable: true })],
   [/"start".*"startKey"/, ({ keys }) => keys.list({ start: "a" }).next()],
   [/"cursor".*page/, ({ keys }) => keys.list({ cursor: "a" }).next()],
+  [/^page .*"order".*"reverse: true"/, ({ keys }) => keys.page({ order: "desc" })],
+  [/^list .*"sort".*"reverse: true"/, ({ keys }) => keys.list({ sort: { by: "KEY", order: "DESCEND" } }).next()],
+  [/"descending"/, ({ keys }) => keys.list({ descending: true }).next()],
+  [/"orderBy".*by key/, ({ keys }) => keys.page({ orderBy: "value", reverse: true })],
+  [/"take".*"limit"/, ({ keys }) => keys.list({ take: 5 }).next()],
+  [/^history .*"order".*oldest first/, ({ keys }) => keys.history("a", { order: "desc" }).next()],
+  [/^get .*"sortOrder".*DESCEND/, ({ etcd }) => etcd.client.kv.get("a", { prefix: true, sortOrder: "Descend" })],
+  [/^get .*"reverse".*DESCEND/, ({ etcd }) => etcd.client.kv.get("a", { prefix: true, reverse: true })],
   [/"offset".*"cursor"/, ({ keys }) => keys.page({ offset: 20 })],
   [/^list .*second argument/, ({ keys }) => keys.list({ prefix: "a" }, { limit: 1 }).next()],
   [/^count .*second argument/, ({ keys }) => keys.count(undefined, { prefix: "a" })],
@@ -71,3 +79,10 @@ it.each([
 ])("a call goes on with one warning: %s", async (warning, call) => {
   expect(await warningsOf(call)).toEqual([expect.stringMatching(warning)]);
 });
+
+it.each([{ order: "asc" }, { order: "desc", reverse: true }, { sortBy: "key" }])(
+  "%j gets its order, and no warning",
+  async (options) => {
+    expect(await warningsOf(({ keys }) => keys.page(options))).toEqual([]);
+  },
+);
