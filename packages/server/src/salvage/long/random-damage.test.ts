@@ -62,6 +62,8 @@ test.each([1, 2] as const)(
       const one = await salvaged([originals[0]], { rootPassword: bytes("secret") });
       const listed = `round ${round}: ${one.lines.join("\n")}`;
       expect(one.isAuthEnabled, listed).toBe(true);
+      // Writes that no log has are reported once for all keys.
+      if (listed.includes("so any key may have an older value")) continue;
       for (const key of Object.keys({ ...truth.values, ...one.values })) {
         if (one.values[key] === truth.values[key] && one.revisions[key] === truth.revisions[key]) continue;
         if (one.values[key] === undefined) expect(listed).toMatch(/^(round \d+: )?(lost|uncertain)/m);
