@@ -3,6 +3,7 @@
 import { execFile } from "node:child_process";
 import { connect, createServer } from "node:net";
 import { promisify } from "node:util";
+import { crc32c } from "@etcd-ts/api";
 import { compare, Etcd, EtcdClient, json, op, toText } from "@etcd-ts/client";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { LostResponses, versionOf } from "../../harness/clients/lost-responses.js";
@@ -47,6 +48,16 @@ test("a send limit below the size of the request for a position still lets small
   await kv.put("tiny", "v");
   await expect(kv.put("tiny", "v".repeat(60))).rejects.toMatchObject({ code: 8, outcome: "notDone" });
   expect(await versionOf(direct, "tiny")).toBe(1);
+});
+
+test("a key that is used again for another value is refused, even if both end in their own CRC", async () => {
+  const [first, second] = ["one", "two"].map((text) => {
+    const value = Buffer.from(`${text}....`);
+    value.writeUInt32LE(crc32c(0, value, 0, 3), 3);
+    return value;
+  });
+  await direct.kv.put("record", first, keyed("record"));
+  await expect(direct.kv.put("record", second, keyed("record"))).rejects.toMatchObject({ code: 3 });
 });
 
 test("each kind of write gets its first response again, at every member", async () => {

@@ -789,6 +789,7 @@ export const messageDescriptors: Readonly<Record<string, MessageDescriptor>> = {
     { name: "position_index", jsonName: "positionIndex", property: "positionIndex", number: 5, kind: "int64" },
     { name: "position_revision", jsonName: "positionRevision", property: "positionRevision", number: 6, kind: "int64" },
     { name: "canonical_fingerprint", jsonName: "canonicalFingerprint", property: "canonicalFingerprint", number: 7, kind: "uint32" },
+    { name: "digest", jsonName: "digest", property: "digest", number: 8, kind: "uint32" },
   ],
   "retrypb.Repeat": [
     { name: "request_id", jsonName: "requestId", property: "requestId", number: 1, kind: "uint64", exact: true },

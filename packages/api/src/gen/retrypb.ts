@@ -277,6 +277,8 @@ export interface WriteId {
   readonly positionRevision: number;
   /** As `fingerprint`, of the request when it is decoded and encoded again. 0 if that is the same, or with a position. */
   readonly canonicalFingerprint: number;
+  /** Bits of the SHA-256 of that encoding, because values that end in their own CRC have one fingerprint. 0 with a position. */
+  readonly digest: number;
 }
 
 export interface WriteIdInit {
@@ -287,6 +289,7 @@ export interface WriteIdInit {
   readonly positionIndex?: number | undefined;
   readonly positionRevision?: number | undefined;
   readonly canonicalFingerprint?: number | undefined;
+  readonly digest?: number | undefined;
 }
 
 export function createWriteId(fields: WriteIdInit = {}): WriteId {
@@ -298,6 +301,7 @@ export function createWriteId(fields: WriteIdInit = {}): WriteId {
     positionIndex: fields.positionIndex ?? 0,
     positionRevision: fields.positionRevision ?? 0,
     canonicalFingerprint: fields.canonicalFingerprint ?? 0,
+    digest: fields.digest ?? 0,
   };
 }
 
@@ -316,6 +320,7 @@ export function readWriteId(bytes: Uint8Array, start: number, end: number): Writ
   let positionIndex: number = 0;
   let positionRevision: number = 0;
   let canonicalFingerprint: number = 0;
+  let digest: number = 0;
   let seen = 0;
   let repeated = 0;
   let pos = start;
@@ -368,6 +373,12 @@ export function readWriteId(bytes: Uint8Array, start: number, end: number): Writ
         canonicalFingerprint = readUint32(bytes, pos, end);
         pos = cursor;
         break;
+      case 64: // digest = 8
+        repeated |= seen & 128;
+        seen |= 128;
+        digest = readUint32(bytes, pos, end);
+        pos = cursor;
+        break;
       default:
         pos = skipField(bytes, tag, pos, end);
     }
@@ -381,6 +392,7 @@ export function readWriteId(bytes: Uint8Array, start: number, end: number): Writ
     positionIndex,
     positionRevision,
     canonicalFingerprint,
+    digest,
   };
 }
 
@@ -401,6 +413,8 @@ export function sizeWriteId(message: WriteIdInit): number {
   if (positionRevision !== undefined && positionRevision !== 0) size += 1 + sizeNumber(positionRevision);
   const canonicalFingerprint = message.canonicalFingerprint;
   if (canonicalFingerprint !== undefined && canonicalFingerprint !== 0) size += 1 + sizeNumber(canonicalFingerprint);
+  const digest = message.digest;
+  if (digest !== undefined && digest !== 0) size += 1 + sizeNumber(digest);
   return size;
 }
 
@@ -441,6 +455,11 @@ export function encodeWriteId(message: WriteIdInit, target: Uint8Array, offset: 
   if (canonicalFingerprint !== undefined && canonicalFingerprint !== 0) {
     target[at++] = 56;
     at = writeNumber(target, at, canonicalFingerprint);
+  }
+  const digest = message.digest;
+  if (digest !== undefined && digest !== 0) {
+    target[at++] = 64;
+    at = writeNumber(target, at, digest);
   }
   checkFits(target, at);
   return at;

@@ -10,6 +10,7 @@ const id = {
   user: "",
   fingerprint: 7,
   canonicalFingerprint: 0,
+  digest: 0,
   flow: 1,
   positionIndex: 0,
   positionRevision: 0,
@@ -64,11 +65,14 @@ test.each([
   ["the same unusual bytes, once through release 1.0.0", [8, 0], [8, 7], undefined],
   ["two requests in the usual encoding", [7, 0], [8, 0], otherRequest],
   ["two requests in unusual encodings", [8, 7], [9, 6], otherRequest],
+  ["two requests with one CRC", [7, 0, 1], [7, 0, 2], otherRequest],
+  ["the same request, once through release 1.2", [7, 0, 1], [7, 0, 0], undefined],
 ] as const)("fingerprints of %s", (_, first, second, conflict) => {
-  const [a, b] = [first, second].map(([fingerprint, canonicalFingerprint]) => ({
+  const [a, b] = [first, second].map(([fingerprint, canonicalFingerprint, digest = 0]) => ({
     ...id,
     fingerprint,
     canonicalFingerprint,
+    digest,
   }));
   expect([conflictOf(a!, b!), conflictOf(b!, a!)]).toEqual([conflict, conflict]);
 });

@@ -164,9 +164,11 @@ export class Deduplicator {
 /** What a request gets whose name is that of another write; undefined when it is the same write. */
 export function conflictOf(
   id: WriteId,
-  first: Pick<WriteId, "canonicalFingerprint" | "fingerprint" | "user">,
+  first: Pick<WriteId, "canonicalFingerprint" | "digest" | "fingerprint" | "user">,
 ): WriteResult | undefined {
   if (id.user !== first.user) return responseNotKept;
+  // Releases before 1.3 make no digest.
+  if (id.digest !== first.digest && id.digest !== 0 && first.digest !== 0) return otherRequest;
   // An id that release 1.0.0 has made has only the fingerprint of the bytes as they were sent.
   if (id.fingerprint === first.fingerprint) return undefined;
   const isSame = (id.canonicalFingerprint || id.fingerprint) === (first.canonicalFingerprint || first.fingerprint);

@@ -12,6 +12,7 @@ export interface WriteRecord extends WriteResult {
   readonly user: string;
   readonly fingerprint: number;
   readonly canonicalFingerprint: number;
+  readonly digest: number;
   /** The index of the write's entry. */
   readonly index: number;
 }
@@ -78,7 +79,7 @@ export class WriteRecords {
 
   /** Replaces an earlier record of the same name. Returns how many records were evicted to make room. */
   add(id: WriteId, index: number, { revision, fields, refusal }: WriteResult, nowMs: number): number {
-    const { name, user, fingerprint, canonicalFingerprint } = id;
+    const { name, user, fingerprint, canonicalFingerprint, digest } = id;
     const replaced = this.#records.get(name);
     if (replaced !== undefined) this.#drop(replaced);
     const flow = this.#flowOf(id.flow);
@@ -87,6 +88,7 @@ export class WriteRecords {
       user,
       fingerprint,
       canonicalFingerprint,
+      digest,
       index,
       revision,
       fields,

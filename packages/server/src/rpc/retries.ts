@@ -56,9 +56,8 @@ export function withWriteIds(member: RetryMember, handlers: Handlers, maxTxnOps:
   const guarded = (path: string, handler: Handler): Handler => {
     const method = methods.find((each) => each.path === path);
     if (handler.kind !== "request" || method === undefined) return handler;
-    const fingerprintOf = (request: Uint8Array): number => member.digest.crc32c(methods.indexOf(method) + 1, request);
     const handleWithKey = (context: Context, key: string, request: Uint8Array, canonical?: Uint8Array): void => {
-      identify(member, context, key, fingerprintOf(request), canonical === undefined ? 0 : fingerprintOf(canonical));
+      identify(member, context, key, fingerprintsOf(member, method, request, canonical));
       if (!context.ended) handler.handle(context, request);
     };
     return {
@@ -82,8 +81,29 @@ function isRewritten({ call }: Context): boolean {
   return sent !== undefined && sent !== `${call.header(keyHeader)} ${call.header(positionHeader)}`;
 }
 
+type Fingerprints = Pick<WriteId, "canonicalFingerprint" | "digest" | "fingerprint">;
+
+function fingerprintsOf(
+  { digest }: RetryMember,
+  method: AnyMethod,
+  request: Uint8Array,
+  canonical: Uint8Array | undefined,
+): Fingerprints {
+  const seed = methods.indexOf(method) + 1;
+  const fingerprint = digest.crc32c(seed, request);
+  if (canonical === undefined) return { fingerprint, canonicalFingerprint: 0, digest: 0 };
+  const second = digest.crc32c(seed, canonical);
+  const { buffer, byteOffset } = digest.sha256(canonical);
+  return {
+    fingerprint,
+    canonicalFingerprint: second === fingerprint ? 0 : second,
+    // With 30 bits, V8 needs no heap number for it.
+    digest: new DataView(buffer, byteOffset).getUint32(0) >>> 2,
+  };
+}
+
 /** Gives the context its id, or ends the call. */
-function identify(member: RetryMember, context: Context, key: string, fingerprint: number, canonical: number): void {
+function identify(member: RetryMember, context: Context, key: string, fingerprints: Fingerprints): void {
   if (!validKey.test(key)) return context.refuse(badKey);
   const repeat = (result: WriteResult): void => respondAgain(member, context, result);
   const position = positionIn(context.call.header(positionHeader), member.clusterId);
@@ -93,8 +113,9 @@ function identify(member: RetryMember, context: Context, key: string, fingerprin
   const id: WriteId = {
     name: position === noPosition ? `${key}\n${user}` : key,
     user: position === noPosition ? readDigestOf(member, context) : user,
-    fingerprint,
-    canonicalFingerprint: canonical === fingerprint ? 0 : canonical,
+    fingerprint: fingerprints.fingerprint,
+    canonicalFingerprint: fingerprints.canonicalFingerprint,
+    digest: fingerprints.digest,
     flow: hashText(context.flow),
     positionIndex: position.index,
     positionRevision: position.revision,
