@@ -1,4 +1,4 @@
-/** When this member campaigns before Raft's election timeout: as the only voter, at its start, and after a leader's death. */
+/** When this member campaigns before Raft's election timeout: as the only voter, at its start, and after a leader's death or removal. */
 
 import { type Message, RaftState } from "@etcd-ts/raft";
 import type { Applier } from "./applier.js";
@@ -49,7 +49,8 @@ export class Campaigns {
       electionTimeoutMs: electionTicks * heartbeatMs,
       leader: () => raft.lead,
       connectedSince: (id) => ports.connectedSince(id),
-      probe: (id, done) => ports.probe(id, done),
+      // A removed leader is as certainly gone as one whose port refuses.
+      probe: (id, done) => (parts.membership.isRemoved(id) ? done(true) : ports.probe(id, done)),
       compareLog: (request) => this.#compareLog(request),
       forgetLeader: () => loop.forgetLeader(),
       campaign: () => {

@@ -17,6 +17,7 @@ import { AppliedWaits } from "./applied-waits.js";
 import { Applier, type ConfChangeOutcome } from "./applier.js";
 import { Campaigns } from "./campaigns.js";
 import { confChangesBetween } from "./conf-difference.js";
+import { LeaderRemoval } from "./leader-removal.js";
 import { LeaderSilence } from "./leader-silence.js";
 import { Leadership } from "./leadership.js";
 import { LogRetention } from "./log-retention.js";
@@ -54,6 +55,7 @@ export class Consensus {
   readonly #ticker: Ticker;
   readonly #campaigns: Campaigns;
   readonly #silence: LeaderSilence;
+  readonly #removal: LeaderRemoval;
   readonly #times: OperationTimes;
   readonly #timeline = new Timeline();
   readonly #clientActivity: ClientActivity;
@@ -86,6 +88,11 @@ export class Consensus {
       isVoter: () => this.applier.confState.voters.includes(parts.memberId),
       leader: () => parts.raft.lead,
       forgetLeader: () => this.#loop.forgetLeader(),
+    });
+    this.#removal = new LeaderRemoval({
+      raft: parts.raft,
+      isRemoved: (id) => parts.membership.isRemoved(id),
+      appliedIndex: () => this.applier.index,
     });
     this.#ticker = new Ticker(parts.clock, parts.settings.heartbeatMs, (idleMs) => this.#tick(idleMs));
   }
@@ -134,6 +141,11 @@ export class Consensus {
   /** Whether this member has no vote, and has heard from no leader for an election timeout. */
   get isCutOff(): boolean {
     return this.#silence.isCutOff;
+  }
+
+  /** See `LeaderSilence.isIsolated`. */
+  get isIsolated(): boolean {
+    return this.#silence.isIsolated;
   }
 
   /** Proposals that wait for their result. */
@@ -210,6 +222,7 @@ export class Consensus {
     if (isLocalTarget(message.from) || !this.#campaigns.failover.admits(message)) return;
     if (message.type === MessageType.heartbeatResp) this.leadership.followerResponded(message);
     else if (message.type === MessageType.prop) this.leadership.proposalForwarded();
+    this.#removal.received(message);
     this.#loop.step(message);
     this.#silence.received(message);
     if (message.type === MessageType.preVote) this.#campaigns.preVoteRequested(message);
@@ -311,7 +324,7 @@ export class Consensus {
         },
         snapshotPersisted: (snapshot, installed) => ports.install(snapshot, installed),
         send: (messages) => ports.send(this.#campaigns.failover.marked(messages)),
-        holdsProposals: () => this.#campaigns.failover.holdsProposals,
+        holdsProposals: () => this.#campaigns.failover.holdsProposals || this.#removal.isLeaving,
         isAwaited: () => heldMsMax === 0 || this.#proposals.count > 0 || ports.isObserved(quietAfterMs),
         bindsProposals: (leader) => ports.supportsRetries(leader) === true,
         forwarding: (proposals) => this.#proposals.forwarding(proposals),
@@ -363,6 +376,7 @@ export class Consensus {
         membershipChanged: (effect) => {
           this.#lookForPeers();
           ports.membershipChanged(effect);
+          if (this.#removal.isRemoved) this.#campaigns.peerDisconnected(this.#parts.raft.lead);
         },
         termBegan: () => {
           ports.termBegan();
@@ -480,10 +494,10 @@ export class Consensus {
     this.#ports.ticked(now);
   }
 
-  /** Whether a leader is known, and an entry of its term has been applied. */
+  /** Whether a leader is known and stays a member, and an entry of its term has been applied. */
   get #hasWorkingLeader(): boolean {
     const { lead, term } = this.#parts.raft;
-    return lead !== none && term === this.applier.term;
+    return lead !== none && term === this.applier.term && !this.#removal.isLeaving;
   }
 
   #lookForPeers(): void {

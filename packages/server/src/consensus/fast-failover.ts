@@ -1,5 +1,5 @@
 /**
- * Starts an election when the leader's process has died, without waiting for the election timeout.
+ * Starts an election when the leader's process has died or the leader was removed, without waiting for the election timeout.
  *  A follower whose last connection with the leader closes holds its proposals and probes the leader's peer port. When
  *  the port has refused several probes in a row, and the follower has stayed connected to a quorum meanwhile, it
  *  forgets the leader and starts a pre-vote. That succeeds only if a quorum has given up on the leader, because Raft
@@ -191,9 +191,14 @@ export class FastFailover {
     if (!outage.hasForgottenLeader) {
       outage.hasForgottenLeader = true;
       this.#guardsVotesUntilMs = outage.sinceMs + electionTimeoutMs;
-      logger.log("warn", "the leader's connections have closed and its peer port refuses; starting an early election", {
+      const cause = this.#ports.voters().includes(outage.leader)
+        ? "the leader's connections have closed and its peer port refuses"
+        : "the leader was removed";
+      logger.log("warn", `${cause}; starting an early election`, {
         "leader-member-id": outage.leader.toString(16),
       });
+      // The only voter sends no vote request by which `marked` could note its election.
+      if (this.#ports.voters().length === 1) this.#noteEarlyElection();
       this.#ports.forgetLeader();
     }
     // Members do not know each other's logs until one requests votes, so they start one probe apart, in the order of

@@ -17,7 +17,7 @@ function silenceOf(isVoter) {
     for (let n = 0; n < ticks; n++) silence.tick();
     return [raft.lead, silence.isCutOff];
   };
-  return { raft, after };
+  return { raft, after, silence };
 }
 
 test("a learner forgets a leader that is silent for an election timeout, until it hears one", () => {
@@ -27,6 +27,14 @@ test("a learner forgets a leader that is silent for an election timeout, until i
   expect(after(1, MessageType.heartbeat, 2n)).toEqual([0n, true]);
   raft.lead = 2n;
   expect(after(1, MessageType.heartbeat, 2n)).toEqual([2n, false]);
+});
+
+test("a learner is isolated only after three election timeouts", () => {
+  const { after, silence } = silenceOf(false);
+  after(30);
+  expect(silence.isIsolated).toBe(false);
+  after(1);
+  expect(silence.isIsolated).toBe(true);
 });
 
 test("a voter is left to Raft", () => {

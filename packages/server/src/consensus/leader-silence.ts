@@ -7,6 +7,9 @@
 
 import { type Message, MessageType } from "@etcd-ts/raft";
 
+/** An election takes up to two election timeouts, unless the votes are split. */
+const isolationTimeouts = 3;
+
 export interface LeaderSilencePorts {
   readonly electionTicks: number;
   isVoter(): boolean;
@@ -27,6 +30,11 @@ export class LeaderSilence {
   /** Whether this member has no vote, and has heard from no leader for an election timeout. */
   get isCutOff(): boolean {
     return this.#ticks > this.#ports.electionTicks && !this.#ports.isVoter();
+  }
+
+  /** Whether this member has been cut off for longer than an ordinary election explains. */
+  get isIsolated(): boolean {
+    return this.#ticks > isolationTimeouts * this.#ports.electionTicks && this.isCutOff;
   }
 
   /** Call this after Raft has handled the message. Raft does not follow a sender whose term is over. */

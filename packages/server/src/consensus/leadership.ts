@@ -59,8 +59,9 @@ export class Leadership {
   #forwardedAtMs = Number.NEGATIVE_INFINITY;
   /** When this member last became leader. */
   #ledSince: number | undefined;
-  /** The term of the last leader that this member knew, and when it lost that leader. */
+  /** The term of the last leader that this member knew, its id, and when it lost that leader. */
   #leaderTerm = 0;
+  #lostLeader = 0n;
   #lostLeaderAt = Number.NEGATIVE_INFINITY;
   /** Ticks that came late, which may mean that another member was elected meanwhile. */
   #lateTicks = 0;
@@ -90,12 +91,13 @@ export class Leadership {
   }
 
   /**
-   * Whether the leader has just given way to a candidate, as in a transfer, so that a request can wait for the next
-   * leader.
+   * Whether the leader has just given way to a candidate, as in a transfer, or was removed, so that a request can wait
+   * for the next leader.
    */
   get isChangingLeader(): boolean {
     const { clock, loop, electionTimeoutMs } = this.#ports;
-    if (loop.isSuspended || loop.softState.lead !== 0n || loop.term <= this.#leaderTerm) return false;
+    if (loop.isSuspended || loop.softState.lead !== 0n) return false;
+    if (loop.term <= this.#leaderTerm && !this.#ports.membership.isRemoved(this.#lostLeader)) return false;
     return clock.now() - this.#lostLeaderAt < electionTimeoutMs;
   }
 
@@ -226,6 +228,7 @@ export class Leadership {
     if (!isLeader) lessor.demote();
     if (state.lead === previous.lead) return;
     if (isLeader) this.#ledSince = clock.now();
+    this.#lostLeader = previous.lead;
     if (state.lead === 0n) this.#lostLeaderAt = clock.now();
     else this.#leaderTerm = this.#ports.loop.term;
     logger.log("info", this.#reportedLeader(previous.lead, state.lead));
