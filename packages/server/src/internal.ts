@@ -90,6 +90,7 @@ export { connectionsMax } from "./rpc/client-capacity.js";
 export { ClientPressure, createPressureMetrics, type PressureMetrics } from "./rpc/client-pressure.js";
 export type { ResponseBudget } from "./rpc/context.js";
 export { HealthService } from "./rpc/health.js";
+export { otherEndpointsHeader } from "./rpc/isolated-replica.js";
 export { reflectionServices } from "./rpc/reflection.js";
 export { memberServices } from "./rpc/services.js";
 export { internalError, malformed } from "./rpc/status.js";

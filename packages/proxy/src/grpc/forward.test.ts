@@ -98,3 +98,20 @@ it("leaves it to the client to repeat an attempt with a position after a GOAWAY"
   await expect(put).rejects.toMatchObject({ code: 14, outcome: "unknown" });
   expect(member.calls).toEqual(["Position", "Put"]);
 });
+
+it("passes over a replica that is cut off, and waits at the last member", async () => {
+  const handle = (call) =>
+    call.end({
+      code: 9,
+      message: call.header("has-other-endpoints") ? "etcdserver: rpc not supported for learner" : "waited",
+    });
+  const services: ServiceTable = new Map([[kv.put.path, { kind: "request", handle }]]);
+  const replica = () => ({ calls: [], connection: connectInProcess(services, nodeClock) });
+  const voter = new FakeMember(5);
+  const client = through([replica(), replica(), voter], undefined);
+  await Promise.all(Array.from({ length: 20 }, () => client.kv.put("k", "v")));
+  expect(voter.calls).toHaveLength(20);
+  for (const members of [[replica()], [replica(), replica()]]) {
+    await expect(through(members, undefined).kv.put("k", "v")).rejects.toThrow("waited");
+  }
+});

@@ -15,7 +15,7 @@ import {
   StatusCode,
   type StreamReceiver,
 } from "@etcd-ts/grpc";
-import { internalError, malformed } from "@etcd-ts/server/internal";
+import { internalError, malformed, otherEndpointsHeader } from "@etcd-ts/server/internal";
 import type { RangePacer } from "./range-pacer.js";
 import { checkRetrySupport, positionHeader } from "./retry-support.js";
 import { type RevisionOrder, staleText } from "./revision-order.js";
@@ -94,8 +94,8 @@ class Upstream {
     return this.#transport.connect(this.#leftMs(), this.signal);
   }
 
-  openAt(connection: Connection, receiver: CallReceiver): ConnectionCall {
-    const options = { metadata: this.#metadata, timeoutMs: this.#leftMs(), signal: this.signal };
+  openAt(connection: Connection, receiver: CallReceiver, more: MetadataEntries = []): ConnectionCall {
+    const options = { metadata: [...this.#metadata, ...more], timeoutMs: this.#leftMs(), signal: this.signal };
     return connection.open(this.#call.path, options, receiver);
   }
 
@@ -146,7 +146,7 @@ async function relay(
   const before = order?.revision ?? 0;
   let staleCount = 0;
   for (let attempt = 1; !call.ended; attempt++) {
-    const { message, status } = await askOnce(upstream, request);
+    const { message, status } = await askPastLearners(upstream, request, transport.endpoints.length);
     // The client would take the refusal of a second copy for that of its whole attempt, so it has to send the copy itself.
     const isInDoubt = status.wasSent === true && upstream.hasPosition;
     const isTooLarge = status.code === StatusCode.resourceExhausted;
@@ -162,8 +162,32 @@ async function relay(
   }
 }
 
-async function askOnce(upstream: Upstream, request: Uint8Array): Promise<UpstreamResponse> {
-  const connection = await upstream.connect();
+/** Tries the next member when a learner or a replica without a leader refuses. If there is none, the call waits at a replica. */
+async function askPastLearners(
+  upstream: Upstream,
+  request: Uint8Array,
+  endpointCount: number,
+): Promise<UpstreamResponse> {
+  const refused: Connection[] = [];
+  for (;;) {
+    let next = upstream.connect();
+    // Other calls advance the round robin too, so the next member may be one that has refused.
+    for (let skips = refused.length; skips > 0 && refused.some((each) => each === next); skips--)
+      next = upstream.connect();
+    const connection = await next;
+    const isLast = refused.length + 1 >= endpointCount;
+    const response = await askOnce(upstream, connection, request, isLast ? [] : [[otherEndpointsHeader, "true"]]);
+    if (isLast || response.status.message !== errorSpecs.notSupportedForLearner.message) return response;
+    refused.push(connection);
+  }
+}
+
+async function askOnce(
+  upstream: Upstream,
+  connection: Connection,
+  request: Uint8Array,
+  metadata: MetadataEntries,
+): Promise<UpstreamResponse> {
   const unsent = upstream.hasPosition ? await checkRetrySupport(connection) : undefined;
   if (unsent !== undefined) return { message: undefined, status: unsent };
   return new Promise((resolve, reject) => {
@@ -174,7 +198,7 @@ async function askOnce(upstream: Upstream, request: Uint8Array): Promise<Upstrea
       },
       onEnd: (status: UpstreamResponse["status"]) => resolve({ message, status }),
     };
-    sendLast(upstream.openAt(connection, receiver), request, reject);
+    sendLast(upstream.openAt(connection, receiver, metadata), request, reject);
   });
 }
 

@@ -253,6 +253,11 @@ export class Member {
     return this.#consensus.leadership.isChangingLeader;
   }
 
+  /** @internal Whether this member is a replica that has heard from no leader for several election timeouts. */
+  get isIsolatedReplica(): boolean {
+    return this.#consensus.isIsolated && this.isReplica;
+  }
+
   get isLearner(): boolean {
     return this.membership.member(this.memberId)?.isLearner ?? false;
   }

@@ -1,4 +1,4 @@
-import { auth, kv, maintenance, messageBytes, watch } from "@etcd-ts/api";
+import { auth, cluster, kv, lease, maintenance, messageBytes, watch } from "@etcd-ts/api";
 import type { MethodHandler, StreamReceiver } from "@etcd-ts/grpc";
 import { beforeEach, expect, test } from "vitest";
 import { nobody } from "../auth/authentication.js";
@@ -61,7 +61,7 @@ const noRequest = new Uint8Array(0);
 function ask(path: string, request: Uint8Array = noRequest, metadata: Readonly<Record<string, string>> = {}): string {
   const answer = ({ call }: Context): void => call.end({ code: 0, message: "answered" });
   const handler = admitted(path, new Map([[path, { kind: "request", handle: answer }]]));
-  const call = new FakeCall(metadata);
+  const call = Object.assign(new FakeCall(metadata), { path });
   if (handler.kind === "request") handler.handle(call, request);
   return call.status?.message ?? "";
 }
@@ -82,6 +82,26 @@ test("a replica serves what a voter serves", () => {
   Object.assign(member, { isLearner: true, isReplica: true });
   expect(ask(kv.put.path)).toBe("answered");
   expect(ask(kv.range.path, messageBytes(kv.range.request, {}))).toBe("answered");
+});
+
+test("an isolated replica sends Go's client elsewhere with the unary calls that need the leader", () => {
+  Object.assign(member, { isLearner: true, isReplica: true, isIsolatedReplica: true, leader: 0n });
+  const go = { "user-agent": "my-program grpc-go/1.79.0" };
+  for (const serializable of [true, false]) {
+    const expected = serializable ? "answered" : forLearners;
+    const success = [{ request: { kind: "requestRange", value: { serializable } } }] as const;
+    expect(ask(kv.range.path, messageBytes(kv.range.request, { serializable }), go)).toBe(expected);
+    expect(ask(kv.txn.path, messageBytes(kv.txn.request, { success }), go)).toBe(expected);
+  }
+  for (const { path } of [maintenance.status, cluster.memberList, lease.leaseLeases, kv.rangeStream]) {
+    expect(ask(path, noRequest, go)).toBe("answered");
+  }
+  expect(ask(auth.authenticate.path, noRequest, go)).toBe(forLearners);
+  expect(ask(kv.put.path, noRequest, { "user-agent": "grpc-etcd-ts/1.2.0" })).toBe("answered");
+  expect(ask(kv.put.path, noRequest, { "has-other-endpoints": "true" })).toBe(forLearners);
+  expect(ask(kv.put.path, noRequest, { ...go, hasleader: "true" })).toBe(forLearners);
+  caller = undefined;
+  expect(ask(kv.put.path, noRequest, go)).toBe(forLearners);
 });
 
 test("what is root's alone, and what is every user's, is refused at admission", () => {

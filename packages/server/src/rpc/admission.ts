@@ -18,6 +18,7 @@ import type { CallListener } from "../observability/telemetry/call-listeners.js"
 import type { Refusal } from "../refusal.js";
 import { keptBytesBudget } from "../scheduler/kept-bytes.js";
 import { Context, type ContextMember, type ResponseBudget } from "./context.js";
+import { isRefusedInIsolation, isSerializable } from "./isolated-replica.js";
 import { LeaderMonitor } from "./leader-monitor.js";
 import type { Handler, Handlers, RequestHandler } from "./method.js";
 import { commonNameHeader, memberHeader } from "./own-client.js";
@@ -39,6 +40,8 @@ export interface AdmittingMember {
   readonly isLearner: boolean;
   /** A replica is a learner that serves what a voter serves. */
   readonly isReplica?: boolean;
+  /** Whether it is a replica that has heard from no leader for several election timeouts. */
+  readonly isIsolatedReplica?: boolean;
   /** Its `refusal` is set while a replica is short of disk space or memory. */
   readonly learner?: { readonly refusal: string | undefined };
   readonly quarantine?: QuarantineState;
@@ -84,6 +87,9 @@ export class Admission {
         kind: "request",
         handle: (call, request) => {
           const context = this.#contextOf(call, rule);
+          // This comes first, because a token that is newer than the replica's data would wait for the leader too.
+          const isIsolated = rule !== undefined && this.#member.isIsolatedReplica === true;
+          if (isIsolated && isRefusedInIsolation(call, request)) return context.refuse("notSupportedForLearner");
           if (rule === undefined || rule.access === "anybody" || context.identify()) {
             this.#handle(context, handler, rule, request);
           } else {
@@ -147,7 +153,9 @@ export class Admission {
     if (this.#member.isLearner && learner !== "serves") {
       const message = this.#member.learner?.refusal;
       if (message !== undefined) return { code: StatusCode.unavailable, message };
-      const isServed = this.#member.isReplica === true || (learner === "serializable" && isSerializable(request));
+      const isServed =
+        this.#member.isReplica === true ||
+        (learner === "serializable" && request !== undefined && isSerializable(kv.range.path, request));
       if (!isServed) return "notSupportedForLearner";
     }
     if (requiresLeader(context.call) && this.#member.leader === 0n && !this.#member.isChangingLeader) return "noLeader";
@@ -206,15 +214,6 @@ function guardedReceiver(context: Context, open: () => StreamReceiver): StreamRe
     onMessage: (message) => guard(() => receiver.onMessage(message)),
     onHalfClose: () => guard(() => receiver.onHalfClose()),
   };
-}
-
-/** `request` is a range's; what is wrong with one that cannot be read, its handler says. */
-function isSerializable(request: Uint8Array | undefined): boolean {
-  try {
-    return request !== undefined && kv.range.request.decode(request).serializable;
-  } catch {
-    return true;
-  }
 }
 
 /** Source: etcd api/v3rpc/rpctypes/metadatafields.go. */

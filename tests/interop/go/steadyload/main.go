@@ -1,7 +1,7 @@
 // Command steadyload writes, reads, renews a lease and watches with Go's client in its default configuration until its
 // standard input ends. It prints a line for each failed call, then the number of calls, and exits with 1 if one failed.
 //
-//	steadyload [-timeout 20s] [-require-leader=false] ENDPOINT...
+//	steadyload [-timeout 20s] [-require-leader=false] [-renew=false] ENDPOINT...
 //
 // It prints "ready" when every worker has written once.
 package main
@@ -26,6 +26,7 @@ var calls, failures, started atomic.Int64
 
 var timeout = flag.Duration("timeout", 20*time.Second, "deadline for a put, a read and a renewal together")
 var requireLeader = flag.Bool("require-leader", true, "half of the workers want an error while there is no leader")
+var renew = flag.Bool("renew", true, "renew the lease, which takes a stream")
 
 func count(what string, err error) {
 	calls.Add(1)
@@ -85,8 +86,10 @@ func work(running context.Context, client *clientv3.Client, worker int) {
 			version = stored
 		}
 		count("read", err)
-		_, err = client.KeepAliveOnce(ctx, lease.ID)
-		count("renewal", err)
+		if *renew {
+			_, err = client.KeepAliveOnce(ctx, lease.ID)
+			count("renewal", err)
+		}
 		cancel()
 		if version == 1 && started.Add(1) == workers {
 			fmt.Println("ready")
