@@ -99,6 +99,8 @@ export interface Disk {
   freeBytes?(path: string): number | undefined;
   /** @internal The size of the disk of a directory; undefined where that is unknown. */
   totalBytes?(path: string): number | undefined;
+  /** @internal The number of the device that holds a directory; undefined where that is unknown. */
+  device?(path: string): number | undefined;
   /**
    * Creates the directory and its parents with mode 0700, durably: their names are synced, and those of the last two
    * even if they existed.

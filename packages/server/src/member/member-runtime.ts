@@ -4,6 +4,8 @@
  */
 
 import type { InternalField } from "@etcd-ts/api";
+import { AlarmType } from "@etcd-ts/api/etcdserverpb";
+import { type Message, MessageType } from "@etcd-ts/raft";
 import { WatchHub } from "@etcd-ts/store";
 import type { Authentication } from "../auth/authentication.js";
 import { Consensus } from "../consensus/consensus.js";
@@ -21,6 +23,7 @@ import { ReadTimes } from "../metrics/read-times.js";
 import { WatchSendTimes } from "../metrics/watch-send-times.js";
 import type { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import { Quarantine } from "../quarantine/quarantine.js";
+import { boundProposalType } from "../retries/peer-messages.js";
 import { writes } from "../scheduler/limits.js";
 import { Scheduler } from "../scheduler/scheduler.js";
 import { WriteQueue } from "../scheduler/write-queue.js";
@@ -44,6 +47,7 @@ import {
   makePreferredLeader,
   makeSlowRequests,
 } from "./wiring.js";
+import { WriteSpace } from "./write-space.js";
 
 export interface RuntimeListener {
   refreshMetrics(): void;
@@ -73,6 +77,7 @@ export class MemberRuntime {
   readonly #entries: AppliedEntries;
   readonly #progress: ProgressTimer;
   readonly #writes: WriteQueue;
+  readonly #space: WriteSpace;
   readonly #leaseLoop: LeaseLoop;
   readonly #expiryClock: ExpiryClock;
   readonly #autoCompactor: AutoCompactor | undefined;
@@ -87,9 +92,10 @@ export class MemberRuntime {
     this.#listener = listener;
     const { queueBytes } = memoryPlan(parts.memoryLimits?.totalBytes);
     this.scheduler = new Scheduler(parts.clock, parts.metrics.queues, queueBytes);
-    const isApplyBehind = (): boolean =>
-      this.consensus.committedIndex - this.consensus.applier.index > writes.applyLagMax;
-    this.#writes = new WriteQueue(parts.clock, isApplyBehind, parts.metrics.queues, queueBytes);
+    const mustWait = (): boolean =>
+      this.consensus.committedIndex - this.consensus.applier.index > writes.applyLagMax || this.#space.mustWait();
+    this.#writes = new WriteQueue(parts.clock, mustWait, parts.metrics.queues, queueBytes);
+    this.#space = this.#makeWriteSpace();
     this.lastHour = new LastHour({
       metrics: parts.metrics,
       refresh: () => this.#listener.refreshMetrics(),
@@ -181,6 +187,12 @@ export class MemberRuntime {
     this.consensus.propose(field, request, this.authentication.member, done);
   }
 
+  /** Handles a message from another member. */
+  receive(message: Message): void {
+    if (message.type === MessageType.prop || message.type === boundProposalType) this.#space.receive(message);
+    else this.consensus.receive(message);
+  }
+
   #consensusPorts(): ConsensusPorts {
     const { transport, failed } = this.#parts;
     return {
@@ -204,13 +216,17 @@ export class MemberRuntime {
         this.#appliedBytes = entry.data?.length ?? 0;
         this.slow.applied(entry, outcome, ms);
       },
-      applied: (id, outcome) => this.#entries.applied(id, outcome, this.#appliedBytes),
+      applied: (id, outcome) => {
+        this.#entries.applied(id, outcome, this.#appliedBytes);
+        this.#space.applied();
+      },
       termBegan: () => this.#termBegan(),
       install: (snapshot, installed) => this.database.installer.install(snapshot, installed),
       afterIteration: () => this.flushQueue.runNow(),
       flushResponses: () => this.#parts.flushResponses(),
       ticked: (now) => {
         this.#expiryClock.ticked(now);
+        this.#space.tick();
         this.#writes.tick(now, this.consensus.requestTimeoutMs, this.consensus.leaderlessAtMs);
         this.#progress.tick(now);
         this.lastHour.ticked(now);
@@ -226,6 +242,23 @@ export class MemberRuntime {
       isDiskBusy: () => this.database.isWritingLargeFile,
       failed,
     };
+  }
+
+  #makeWriteSpace(): WriteSpace {
+    const { alarms, clock, machine, membership, quota, raft, settings } = this.#parts;
+    return new WriteSpace({
+      clock,
+      queue: this.#writes,
+      log: raft,
+      walBytesMax: walBytesLimit(settings),
+      backend: () => this.database.backend,
+      exceedsQuota: (bytes) =>
+        !quota.fits(this.database.backend, bytes) && quota.isEnforced() && !alarms.has(AlarmType.NOSPACE),
+      appliedIndex: () => machine.applied.index,
+      isLeader: () => raft.lead === raft.id,
+      memberCount: () => membership.members().length,
+      step: (message) => this.consensus.receive(message),
+    });
   }
 
   #makeRequests(): Requests {

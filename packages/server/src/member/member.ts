@@ -435,7 +435,7 @@ export class Member {
 
   /** Handles a message from another member. */
   receive(message: Message): void {
-    this.#consensus.receive(message);
+    this.#runtime.receive(message);
   }
 
   /**

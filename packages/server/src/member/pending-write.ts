@@ -1,7 +1,7 @@
 /** A client's write, from its admission to its response. It is one object, because closures would cost each put more. */
 
 import { emptyBytes, type InternalField, type Reason } from "@etcd-ts/api";
-import type { Outcome } from "@etcd-ts/store";
+import type { Backend, Outcome, Quota } from "@etcd-ts/store";
 import type { ProposalDone, ProposalOutcome, Writer } from "../consensus/proposals.js";
 import type { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import type { Refusal } from "../refusal.js";
@@ -51,6 +51,17 @@ export interface WritePorts {
   applyMs(): number;
   readonly slow: Pick<SlowRequests, "msMax" | "write">;
   readonly writes: WriteQueue;
+  readonly quota: Quota;
+  backend(): Backend;
+  /** Tells the cluster that this member's database is full; `done` when all know it. */
+  raiseNoSpace(done: () => void): void;
+}
+
+/** Returns true if the write does not fit. It is then refused, once the alarm has been raised. */
+export function refuseAboveQuota(ports: WritePorts, requester: RequestContext, costBytes: number): boolean {
+  if (ports.quota.allows(ports.backend(), costBytes)) return false;
+  ports.raiseNoSpace(() => requester.refuse("noSpace"));
+  return true;
 }
 
 export class PendingWrite<Kind extends Outcome["kind"]> implements WaitingWrite {
@@ -61,6 +72,7 @@ export class PendingWrite<Kind extends Outcome["kind"]> implements WaitingWrite 
   readonly #ports: WritePorts;
   readonly #requester: RequestContext;
   readonly #field: InternalField;
+  readonly #costBytes: number;
   readonly #result: Kind;
   readonly #done: (outcome: OutcomeOf<Kind>) => void;
 
@@ -75,6 +87,7 @@ export class PendingWrite<Kind extends Outcome["kind"]> implements WaitingWrite 
     this.#ports = ports;
     this.#requester = requester;
     this.#field = write.field;
+    this.#costBytes = write.costBytes;
     this.#result = write.result;
     this.#done = done;
   }
@@ -101,6 +114,9 @@ export class PendingWrite<Kind extends Outcome["kind"]> implements WaitingWrite 
     const { request } = this;
     // The proposal has its own copy.
     this.request = emptyBytes;
+    // The quota may have been used up while the write waited.
+    if (refuseAboveQuota(this.#ports, requester, this.#costBytes))
+      return this.#ports.writes.finished(ticket, undefined, 0);
     requester.isProposed = true;
     const respond: ProposalDone = (outcome) => this.#respond(ticket, outcome);
     // The token may have been revoked while the write waited.

@@ -11,18 +11,7 @@
 
 import type { Reason } from "@etcd-ts/api";
 import type { ByteBudget } from "@etcd-ts/grpc/internal";
-import type {
-  Access,
-  AuthPort,
-  Backend,
-  Budget,
-  Lessor,
-  Outcome,
-  Quota,
-  Refused,
-  SlicedRead,
-  Task,
-} from "@etcd-ts/store";
+import type { Access, AuthPort, Budget, Lessor, Outcome, Refused, SlicedRead, Task } from "@etcd-ts/store";
 import { Fetches } from "@etcd-ts/store/internal";
 import type { ReadDone } from "../consensus/read-index.js";
 import { SlabAllocator } from "../consensus/slab.js";
@@ -36,7 +25,7 @@ import { getBlocksPerIteration, keptRequests, waitLimits } from "../scheduler/li
 import type { Scheduler, WorkQueue } from "../scheduler/scheduler.js";
 import { runSlices, unitSlices } from "../scheduler/slices.js";
 import { LongReads, type ReadMemory, responseTooLarge } from "./long-reads.js";
-import { type OutcomeOf, PendingWrite, type Write, type WritePorts } from "./pending-write.js";
+import { type OutcomeOf, PendingWrite, refuseAboveQuota, type Write, type WritePorts } from "./pending-write.js";
 import type { Caller, RequestContext } from "./request-context.js";
 
 export type { Write };
@@ -78,8 +67,6 @@ export type LeasedKeys =
 
 export interface RequestPorts extends WritePorts {
   readonly auth: AuthPort;
-  readonly quota: Quota;
-  backend(): Backend;
   readonly times: ReadTimes;
   readonly slow: Pick<SlowRequests, "msMax" | "read" | "write">;
   linearizableRead(done: ReadDone): void;
@@ -90,8 +77,6 @@ export interface RequestPorts extends WritePorts {
   readonly queueBytesMax?: number;
   readonly readMemory?: ReadMemory | undefined;
   readonly lessor: Pick<Lessor, "keysTask">;
-  /** Tells the cluster that this member's database is full; `done` when all know it. */
-  raiseNoSpace(done: () => void): void;
   readonly quarantine?: { readonly refusesReads: boolean };
 }
 
@@ -140,8 +125,8 @@ export class Requests {
       const kept = { ...write, bytes: write.bytes.slice() };
       return requester.waitForRoom(kept.bytes.length, () => this.write(requester, kept, done));
     }
-    const { quota, backend, raiseNoSpace, writes } = this.#ports;
-    if (!quota.allows(backend(), write.costBytes)) return raiseNoSpace(() => requester.refuse("noSpace"));
+    const { writes } = this.#ports;
+    if (refuseAboveQuota(this.#ports, requester, write.costBytes)) return;
     if (write.refusal !== undefined) return requester.refuse(write.refusal);
     if (requester.caller === undefined) return requester.refuse("invalidAuthToken");
     // Every client's write passes here with its flow and its cost, before anything is queued or proposed.

@@ -1,6 +1,7 @@
 /**
  * Clients' writes wait here, fairly, for room in the window before the Raft log. A write queues at the member that received
  * it, so peer streams are never paused. The member's own proposals, such as lease expiry, do not pass here.
+ * Forwarded proposals wait here only while space is short (member/write-space.ts).
  *
  * Sizes are costs in bytes: the request, and an allowance for the time that applying it takes.
  */
@@ -42,7 +43,8 @@ const backlog = { latencyMs: 100, bytes: 4 << 20 } as const;
 export class WriteQueue {
   readonly #clock: Pick<Clock, "now">;
   readonly #waiting: FairQueue<WaitingWrite>;
-  #isApplyBehind: () => boolean;
+  /** Holds back all writes, whatever room the window has. */
+  #mustWait: () => boolean;
   readonly #window = new WriteWindow();
   #inFlightBytes = 0;
   #expressBytes = 0;
@@ -56,13 +58,18 @@ export class WriteQueue {
 
   constructor(
     clock: Pick<Clock, "now">,
-    isApplyBehind: () => boolean = () => false,
+    mustWait: () => boolean = () => false,
     metrics?: QueueMetrics,
     bytesMax?: number,
   ) {
     this.#clock = clock;
-    this.#isApplyBehind = isApplyBehind;
+    this.#mustWait = mustWait;
     this.#waiting = new FairQueue("writes", clock, metrics, bytesMax);
+  }
+
+  /** The cost of the writes that are proposed and not applied. */
+  get inFlightBytes(): number {
+    return this.#inFlightBytes + this.#expressBytes;
   }
 
   /** Whether the window may be limiting. */
@@ -80,7 +87,7 @@ export class WriteQueue {
   /** A ticket if the write may be proposed at once; otherwise it has to `wait`. */
   admit(flow: Flow, bytes: number, arrivedMs: number): WriteTicket | undefined {
     this.#saw(flow, arrivedMs);
-    if (this.#isApplyBehind()) return undefined;
+    if (this.#mustWait()) return undefined;
     if (this.#waiting.depth === 0 && this.#hasRoom(arrivedMs)) {
       this.#inFlightBytes += bytes;
       this.#window.shares.add(flow, bytes, arrivedMs);
@@ -111,7 +118,7 @@ export class WriteQueue {
     }
     if (this.#waiting.depth === 0) return;
     this.#waiting.charge(ticket.flow, applyMs);
-    this.#drain();
+    this.drain();
   }
 
   /** An entry of another member was applied: its clients are flows too. `member` tells those members apart. */
@@ -128,11 +135,11 @@ export class WriteQueue {
       ({ item }) => this.#timeoutFrom(item) <= dueMs && (leaderlessAtMs <= dueMs || item.awaitsElection !== true),
     );
     for (const { item } of expired) item.refuse(deadlineExceeded);
-    this.#drain();
+    this.drain();
   }
 
   stop(): void {
-    this.#isApplyBehind = () => false;
+    this.#mustWait = () => false;
     for (const { item } of this.#waiting.shiftWhile(() => true)) item.refuse("stopped");
   }
 
@@ -152,12 +159,13 @@ export class WriteQueue {
     return this.#inFlightBytes < this.#window.bytesAt(nowMs);
   }
 
-  #drain(): void {
+  /** Proposes the waiting writes that have room. */
+  drain(): void {
     // A proposal that fails at once finishes within this loop.
     if (this.#isDraining || this.#waiting.depth === 0) return;
     this.#isDraining = true;
     const proposedMs = this.#clock.now();
-    while (this.#hasRoom(proposedMs) && !this.#isApplyBehind()) {
+    while (this.#hasRoom(proposedMs) && !this.#mustWait()) {
       const next = this.#waiting.shift(undefined, proposedMs);
       if (next === undefined) break;
       const { flow, item } = next;

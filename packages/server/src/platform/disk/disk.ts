@@ -80,6 +80,10 @@ export class NodeDisk implements Disk {
     }
   }
 
+  device(path: string): number | undefined {
+    return fs.statSync(path, { throwIfNoEntry: false })?.dev;
+  }
+
   async makeDirectory(path: string): Promise<void> {
     const first = await makeDirectories(path, this.calls).catch((error: NodeJS.ErrnoException) => {
       throw new DiskError("mkdir", error.path ?? path, codeOf(error), error);

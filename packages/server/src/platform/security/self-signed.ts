@@ -1,6 +1,6 @@
 /** The certificates of `--auto-tls` and `--peer-auto-tls`: made at the first start, and used again at the next ones. */
 
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { MemberConfig, TlsFiles } from "../../config/member-config.js";
 import type { Logger } from "../../env.js";
@@ -37,6 +37,11 @@ export async function withSelfSigned(config: MemberConfig, logger: Logger): Prom
   };
 }
 
+/** A full disk leaves an empty file. */
+function hasContent(path: string): boolean {
+  return existsSync(path) && statSync(path).size > 0;
+}
+
 interface Place {
   readonly host: string;
 }
@@ -51,7 +56,7 @@ export async function selfSignedFiles(
 ): Promise<TlsFiles> {
   const certFile = resolve(directory, "cert.pem");
   const keyFile = resolve(directory, "key.pem");
-  if (!existsSync(certFile) || !existsSync(keyFile)) {
+  if (!hasContent(certFile) || !hasContent(keyFile)) {
     await makeDirectories(directory);
     const now = Date.now();
     const notAfter = now + years * yearMs;

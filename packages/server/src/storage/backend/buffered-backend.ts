@@ -335,6 +335,11 @@ export class BufferedBackend implements Backend {
     return this.#size.dataBytes ?? this.#size.sizeInUseBytes;
   }
 
+  /** @internal What is applied and not committed, which the sizes above do not count. */
+  get bufferedBytes(): number {
+    return this.#current.size + (this.#committing?.size ?? 0);
+  }
+
   /** The database has become another size without a commit. */
   refreshSize(): void {
     this.#size = this.#database.size();

@@ -37,6 +37,7 @@ import { byCountOnly, Purger, type Retention } from "./purge.js";
 import type { ReplayStart } from "./replay.js";
 import { SegmentPreallocator } from "./segment-preallocator.js";
 import { SegmentWriter } from "./segment-writer.js";
+import { copyTornSegment } from "./torn-copy.js";
 
 /** The same as in etcd: 64 MB, not 64 MiB. */
 export const defaultSegmentSizeBytes = 64_000_000;
@@ -194,7 +195,7 @@ export class Wal {
 
   /**
    * Opens the log for writing at a snapshot record (from `findLatestMark`, or index 0 for the beginning). A torn write
-   * is truncated, after a copy of the segment has been saved as `.broken`.
+   * is truncated, after a copy of the segment has been saved as `.broken` if the disk has room.
    */
   static async open(env: WalEnv, directory: string, start: ReplayStart, options: OpenOptions = {}): Promise<OpenedWal> {
     const { disk, digest } = env;
@@ -218,7 +219,10 @@ export class Wal {
       // A process that was killed may have renamed a segment, or made the directory, and not synced its name.
       await disk.syncDirectory(directory);
       await disk.makeDirectory(directory);
-      if (end.torn) await keepBroken(env, directory, path, end.offset);
+      if (end.torn) {
+        env.logger.log("warn", "repairing the torn end of the log", { path, offset: end.offset });
+        await copyTornSegment(env, { directory, path });
+      }
       const written = await rewriteTail(env, directory, contents);
       const file = await disk.open(path, "write");
       const lastLock = locks.pop();
@@ -568,21 +572,6 @@ async function lockSegment(disk: Disk, directory: string, segment: SegmentName):
   const lock = await disk.lock(path);
   if (lock === undefined) throw new WalError("locked", "another process has the log open", path);
   return lock;
-}
-
-/** Copies a segment with a torn end before it is cut. */
-async function keepBroken(env: WalEnv, directory: string, path: string, offset: number): Promise<void> {
-  env.logger.log("warn", "repairing the torn end of the log", { path, offset });
-  const bytes = await env.disk.readFile(path);
-  if (bytes === undefined) return;
-  const copy = await env.disk.open(`${path}.broken`, "write");
-  try {
-    await copy.truncate(0);
-    await copy.writeAndSync(0, [bytes]);
-  } finally {
-    await copy.close();
-  }
-  await env.disk.syncDirectory(directory);
 }
 
 /**
