@@ -1,15 +1,23 @@
 import { expect, test } from "vitest";
 import type { Env } from "../env.js";
-import { fitWalToDisk } from "./wal-size.js";
+import { fitCommit, fitWalToDisk } from "./wal-size.js";
 
 const megabyte = 1_000_000;
 
 function fit(diskMegabytes: number | undefined, flags: object = {}) {
   const levels: string[] = [];
   // The WAL's directory and its parent do not exist yet.
-  const totalBytes = (path: string) => (path === "/data/" && diskMegabytes ? diskMegabytes * megabyte : undefined);
-  const env = { disk: { totalBytes }, logger: { log: (level: string) => levels.push(level) } };
-  const config = { maxWals: 5, quotaBackendBytes: 24 * megabyte, walDir: undefined, ...flags };
+  const sizes = { "/data/": diskMegabytes && diskMegabytes * megabyte, "/other/": 64 * megabyte };
+  const disk = { totalBytes: (path) => sizes[path], device: (path) => Object.keys(sizes).indexOf(path) };
+  const env = { disk, logger: { log: (level: string) => levels.push(level) } };
+  const config = {
+    dataDir: "/data/etcd",
+    maxRequestBytes: 1.5 * megabyte,
+    maxWals: 5,
+    quotaBackendBytes: 24 * megabyte,
+    walDir: undefined,
+    ...flags,
+  };
   return { ...fitWalToDisk(env as unknown as Env, config, "/data/etcd/wal"), warns: levels.includes("warn") };
 }
 
@@ -37,5 +45,18 @@ test("a disk without room for the snapshot of a continuous backup is reported", 
 test("a disk that cannot hold the quota and the WAL is reported", () => {
   expect(fit(20)).toEqual({ walBytesMax: 8 * megabyte, segmentSizeBytes: megabyte, warns: true });
   expect(fit(1000, { quotaBackendBytes: 800 * megabyte }).warns).toBe(true);
-  expect(fit(1000, { quotaBackendBytes: 800 * megabyte, walDir: "/data/wal" }).warns).toBe(false);
+});
+
+test("the check allows for partly filled pages and for large requests", () => {
+  expect(fit(1000, { quotaBackendBytes: 700 * megabyte }).warns).toBe(true);
+  expect(fit(64, { maxRequestBytes: 10 * megabyte }).warns).toBe(true);
+});
+
+test("with --wal-dir, each disk has to hold what is on it", () => {
+  const apart = { walDir: "/data/wal", dataDir: "/other/etcd" };
+  expect(fit(30, apart).warns).toBe(false);
+  expect(fit(20, apart).warns).toBe(true);
+  expect(fit(30, { walDir: "/data/wal" }).warns).toBe(true);
+  expect(fit(4000, { ...apart, quotaBackendBytes: 60 * megabyte }).warns).toBe(true);
+  expect(fitCommit(16 * megabyte, fit(4000, apart))).toBe(2 * megabyte);
 });

@@ -35,6 +35,8 @@ const walBytesMin = 8_000_000;
 const reserveBytes = 16 << 20;
 /** The write that exceeds the quota is stored, and both a segment and the writes in flight may exceed their limits by one. */
 const reservedRequests = 4;
+/** Blocks are rounded up to whole pages, so values that do not compress take more than the quota counts. */
+const fileBytesPerByte = 1.2;
 
 /** The result is empty where the flags decide. Logs a warning when the disk can be full before the quota is reached. */
 export function fitWalToDisk({ disk, logger }: Pick<Env, "disk" | "logger">, config: Settings, path: string): WalSize {
@@ -65,7 +67,8 @@ function warnIfSmall(
 ): void {
   const fields = fieldsOf(volume, walBytes);
   const spareBytes = Math.max(reserveBytes, reservedRequests * config.maxRequestBytes);
-  const neededBytes = (Number.isFinite(walBytes) ? walBytes : 0) + quotaBytes + spareBytes;
+  const neededBytes =
+    (Number.isFinite(walBytes) ? walBytes : 0) + Math.ceil(quotaBytes * fileBytesPerByte) + spareBytes;
   if (neededBytes > volume.bytes) {
     logger.log("warn", "the disk is too small: it can fill up, which stops the member, before the NOSPACE alarm", {
       ...fields,

@@ -1,7 +1,7 @@
 /** The copy of a segment whose torn end is about to be cut off. It is only for inspection, so it never takes needed space. */
 
 import type { Env } from "../../env.js";
-import { isLackOfSpace } from "../disk-space.js";
+import { isLackOfSpace, NoRoomError } from "../disk-space.js";
 
 /** The member has yet to apply its log, and the copy stays until an operator deletes it. */
 const freeShareMax = 1 / 4;
@@ -15,17 +15,20 @@ export async function copyTornSegment(
   const bytes = await disk.readFile(path);
   if (bytes === undefined) return;
   const copyPath = `${path}.broken`;
-  const skip = (): void => logger.log("warn", "the disk has no room for a copy of the torn WAL segment", { path });
-  await disk.remove(copyPath);
   const freeBytes = disk.freeBytes?.(directory) ?? Number.POSITIVE_INFINITY;
-  if (bytes.length > (freeBytes - reserveBytes) * freeShareMax) return skip();
   try {
+    if (bytes.length > (freeBytes - reserveBytes) * freeShareMax) throw new NoRoomError();
     const copy = await disk.open(copyPath, "write");
-    await copy.writeAndSync(0, [bytes]).finally(() => copy.close());
+    try {
+      await copy.truncate(0);
+      await copy.writeAndSync(0, [bytes]);
+    } finally {
+      await copy.close();
+    }
   } catch (error) {
     await disk.remove(copyPath);
     if (!isLackOfSpace(error)) throw error;
-    skip();
+    logger.log("warn", "the disk has no room for a copy of the torn WAL segment", { path });
   }
   await disk.syncDirectory(directory);
 }
