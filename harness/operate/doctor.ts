@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
+import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
 import { Authority } from "../certificates/authority.js";
@@ -48,7 +48,7 @@ class Subject {
     const subject = new Subject(members, (member) => ({ "initial-cluster": cluster, ...more(member) }));
     const bin = join(subject.first.directory, "bin");
     mkdirSync(bin);
-    symlinkSync(join(repository, "bin/etcdctl"), join(bin, "etcdctl"));
+    for (const tool of ["etcdctl", "etcdutl"]) symlinkSync(join(repository, "bin", tool), join(bin, tool));
     symlinkSync(kind === "go" ? join(foreignPrograms, "server") : join(repository, "bin/etcd"), join(bin, "etcd"));
     await Promise.all(members.map(async (member) => assert(await subject.boot(member).ready(), member.log)));
     return subject;
@@ -69,8 +69,11 @@ class Subject {
   /** `input` answers a prompt for a password. */
   shell(command: string, input = ""): Promise<{ readonly code: number; readonly out: string; readonly error: string }> {
     return new Promise((resolve) => {
-      const child = execFile("sh", ["-c", command], { env: this.environment }, (failure, out, error) =>
-        resolve({ code: Number(failure?.code ?? 0), out, error }),
+      const child = execFile(
+        "sh",
+        ["-c", command],
+        { env: this.environment, cwd: this.first.directory },
+        (failure, out, error) => resolve({ code: Number(failure?.code ?? 0), out, error }),
       );
       child.stdin?.on("error", () => child.stdin?.destroy()).end(input);
     });
@@ -138,6 +141,51 @@ export async function lostQuorum(kind: DoctorKind): Promise<void> {
     assert.equal((await subject.expect([])).members.length, 1);
     await subject.withClient(async ({ kv }) => assert.equal((await kv.get("greeting")).count, 1));
   });
+}
+
+/** A voter misses five writes that a replica has, and the other voters are lost. Every member has a `--wal-dir`. */
+export async function replicaAhead({ isAuthEnabled }: { readonly isAuthEnabled: boolean }): Promise<void> {
+  const logOf = ({ directory }: Program): string => join(directory, "log");
+  const subject = await Subject.start("ours", 3, (member) => ({ "wal-dir": logOf(member), "max-learners": "2" }));
+  const [voter, replica] = [subject.first, await Program.place("ours", "r1")];
+  const at = ({ clientUrl }: Program): string => `etcdctl --endpoints=${clientUrl} --command-timeout=60s`;
+  const addReplica = async (command: string): Promise<void> => {
+    const cluster = /ETCD_INITIAL_CLUSTER="(.*)"/.exec(await subject.succeed(command))?.[1];
+    const flags = { replica: "true", "initial-cluster": cluster, "initial-cluster-state": "existing" };
+    assert(await subject.boot(replica, flags).ready(), replica.log);
+  };
+  const moveAside = async (member: Program): Promise<void> => {
+    await member.stop();
+    for (const path of [member.dataDirectory, logOf(member)]) renameSync(path, `${path}.old`);
+  };
+  const add = `${at(voter)} member add r1 --learner --peer-urls=${replica.peerUrl}`;
+  await addReplica(add);
+  if (isAuthEnabled) {
+    for (const step of ["user add root:secret", "user grant-role root root", "auth enable"])
+      await subject.succeed(`${at(voter)} ${step}`);
+    subject.variables = { ETCDCTL_USER: "root:secret" };
+  }
+  await voter.stop();
+  for (let n = 1; n <= 5; n++) await subject.succeed(`${at(replica)} put key ${n}`);
+  await Promise.all(subject.members.slice(1).map((member) => member.stop("SIGKILL")));
+  subject.boot(voter);
+  const endpoints = `--endpoints=${replica.clientUrl}`;
+  const [save = "", restore = ""] = await until("the voter in doctor's report", patienceMs, async () => {
+    const report = await subject.expect(["critical quorum", "warning members"], endpoints);
+    return messageOf(report, "quorum").startsWith("1 of 3") ? report.commands.slice(-2) : undefined;
+  });
+  if (isAuthEnabled) await replica.stop();
+  await subject.succeed(save);
+  await moveAside(voter);
+  const variables = `NAME=m1 DATA_DIR=${voter.dataDirectory} PEER_URLS=${voter.peerUrl} INITIAL_CLUSTER=m1=${voter.peerUrl}`;
+  await subject.succeed(`${variables} NEW_TOKEN=new; ${restore} --wal-dir=${logOf(voter)}`);
+  assert(await subject.boot(voter).ready(), voter.log);
+  // Without authentication the replica has kept running, so doctor has the command that adds it again.
+  const [again = ""] = isAuthEnabled ? [add] : (await subject.expect(["critical replicas"], endpoints)).commands;
+  await moveAside(replica);
+  await addReplica(again);
+  assert.equal(await subject.succeed(`${at(replica)} get key --print-value-only`), "5\n");
+  await subject.expect([], endpoints);
 }
 
 async function deadAndUnstartedMembers(kind: DoctorKind): Promise<void> {

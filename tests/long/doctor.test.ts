@@ -1,9 +1,14 @@
 /** `npm run soak -- doctor` has the other faults, and Go's members. */
 
 import { afterEach, test } from "vitest";
-import { lostQuorum } from "../../harness/operate/doctor.js";
+import { lostQuorum, replicaAhead } from "../../harness/operate/doctor.js";
 import { removeAll } from "../../harness/operate/program.js";
 
 afterEach(removeAll);
 
 test("doctor finds a cluster healthy, then without a quorum, and its commands recover it", () => lostQuorum("ours"));
+
+test.each([false, true])(
+  "doctor's commands recover the writes that only a replica has (authentication: %s)",
+  (isAuthEnabled) => replicaAhead({ isAuthEnabled }),
+);

@@ -15,6 +15,7 @@ export {
   type MembershipStepKind,
   type MemberView,
   nameOf,
+  type PreferenceView,
   type Probe,
   type RepairState,
   type ReplicaView,
@@ -37,20 +38,12 @@ export {
   syncSecondsMax,
 } from "./diagnosis/findings.js";
 export { formatId, formatMoment } from "./diagnosis/format.js";
-export {
-  admissionSteps,
-  type CommandLine,
-  etcdctl,
-  hasRemedy,
-  leftoverAlarmSteps,
-  type RemedyContext,
-  remedyFor,
-  type Step,
-} from "./diagnosis/remedies.js";
+export { excludes, formerLearners, isCutOff, peerUrlTaken, withoutFormerLearners } from "./diagnosis/histories.js";
+export { admissionSteps, hasRemedy, leftoverAlarmSteps, remedyFor } from "./diagnosis/remedies.js";
 export { sentence } from "./diagnosis/sentences.js";
 export { shellWord } from "./diagnosis/shell.js";
+export { type CommandLine, etcdctl, type RemedyContext, type Step } from "./diagnosis/steps.js";
 export {
-  bestSurvivor,
   clusterName,
   hasAutoMembership,
   highestCommit,

@@ -27,6 +27,11 @@ export interface MemberView {
   readonly version: string;
   /** Absent in Go etcd and in releases before 1.0. */
   readonly build?: Build | undefined;
+  /** This and the next two are absent where the source of the view does not give them. */
+  readonly clusterId?: string | undefined;
+  /** The ids in its own member list. */
+  readonly memberIds?: readonly string[] | undefined;
+  readonly revision?: number | undefined;
   readonly term: number;
   readonly vote: string;
   readonly leader: string;
@@ -43,6 +48,8 @@ export interface MemberView {
   readonly repair?: RepairState | undefined;
   /** Absent unless it is a learner that runs with `--replica`. */
   readonly replica?: ReplicaView | undefined;
+  /** Absent in Go etcd and in releases before 1.3. */
+  readonly preference?: PreferenceView | undefined;
   /** Absent unless it takes backups. */
   readonly backup?: BackupView | undefined;
   /** The peers with which it has a working connection. */
@@ -50,6 +57,15 @@ export interface MemberView {
   readonly alarms: readonly Alarm[];
   /** Absent unless it runs with `--join`. */
   readonly autoMembership?: AutoMembershipView | undefined;
+}
+
+export interface PreferenceView {
+  /** Its `--leader-priority`. */
+  readonly priority: number;
+  /** Priorities are ignored, because an operator has moved the leader. */
+  readonly isHeld: boolean;
+  /** On the leader: why it does not hand over, by the id of each voter with a higher priority. */
+  readonly reasons: Readonly<Record<string, string>>;
 }
 
 export interface ReplicaView {
@@ -175,6 +191,8 @@ export interface ClusterReport {
   /** Names, URLs and error messages have been left out. */
   readonly isRedacted: boolean;
   readonly members: readonly ReportedMember[];
+  /** Processes that have responded, and that are not in the member list. */
+  readonly outsiders?: readonly ReportedMember[] | undefined;
 }
 
 /** One number for each sample, null where there was none. */
@@ -201,6 +219,12 @@ export interface ClusterState extends ClusterReport {
 /** Its name, or what stands for it before it has one. */
 export function nameOf(member: ClusterMember): string {
   return member.name || (member.peerUrls[0] ?? formatId(member.id));
+}
+
+/** Its name with its client URL. Without a sign-in the name is only an id, and after a restore two processes may share it. */
+export function nameAndUrlOf(member: ClusterMember): string {
+  const [url] = member.clientUrls;
+  return url === undefined ? nameOf(member) : `${nameOf(member)} (${url})`;
 }
 
 export function viewsIn({ members }: Pick<ClusterReport, "members">): readonly MemberView[] {

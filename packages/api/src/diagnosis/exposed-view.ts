@@ -26,6 +26,8 @@ export function viewIn(variables: string, metrics: string): MemberView {
     id: decimal(raft.id),
     version: samples(metrics, "etcd_server_version")[0]?.("server_version") ?? "",
     ...(build && { build: { version: build("version"), commit: build("commit") } }),
+    memberIds: knownPeersIn(metrics),
+    revision: Number(/^etcd_debugging_mvcc_current_revision (\S+)$/m.exec(metrics)?.[1]) || undefined,
     term: raft.term,
     vote: decimal(raft.vote),
     leader,

@@ -2,6 +2,7 @@
 
 import { type BackupFinding, backupFindings } from "./backups.js";
 import { type ClusterState, type Figures, type ReportedMember, viewsIn } from "./cluster-state.js";
+import { formerLearners, withoutFormerLearners } from "./histories.js";
 import { heldCopyFindings, type IdentityFinding, joinMismatchFindings, twoClustersFindings } from "./identity.js";
 import { highestCommit, isUp, leaderOf, witnessesOf } from "./topology.js";
 import { isWaiting } from "./waiting.js";
@@ -18,6 +19,8 @@ export type Finding =
   /** The data of `members` differ from another version, and no majority says which is right. */
   | { readonly kind: "disputed"; readonly members: readonly ReportedMember[] }
   | { readonly kind: "unreachable" | "unstarted" | "quarantined"; readonly member: ReportedMember }
+  /** A learner runs on, although the cluster does not list it. */
+  | { readonly kind: "notMember"; readonly member: ReportedMember }
   /** It runs with `--join` and has lost its data. */
   | { readonly kind: "waiting"; readonly member: ReportedMember }
   /** It does not respond to the console's probe, but other members are connected to it. */
@@ -75,7 +78,8 @@ const recentSamples = 18;
 /** An idle member has samples only for the intervals in which it wrote. */
 const syncSamplesMin = 6;
 
-export function findingsIn(state: ClusterState, status: QuotaUse | undefined): readonly Finding[] {
+export function findingsIn(reported: ClusterState, status: QuotaUse | undefined): readonly Finding[] {
+  const state = withoutFormerLearners(reported);
   if (viewsIn(state).length === 0) return [{ kind: "noMember" }];
   const alarms = state.alarms.map(
     ({ kind, memberId }): Finding => ({ kind: kind === "CORRUPT" ? "corrupt" : "noSpace", memberId }),
@@ -86,6 +90,7 @@ export function findingsIn(state: ClusterState, status: QuotaUse | undefined): r
     ...leadershipFindings(state),
     ...(disputed.length > 0 ? [{ kind: "disputed", members: disputed } as const] : []),
     ...alarms,
+    ...formerLearners(state).map((member): Finding => ({ kind: "notMember", member })),
     ...state.members.flatMap((member) => memberFindings(state, member)),
     ...heldCopyFindings(state),
     ...joinMismatchFindings(state),

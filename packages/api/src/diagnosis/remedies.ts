@@ -6,34 +6,11 @@ import { damageAdvice, damageStateOf } from "./damage-advice.js";
 import { type Finding, quorumOf } from "./findings.js";
 import { formatId } from "./format.js";
 import { lacksJoin, leaderCandidate, leaderWithoutJoin } from "./identity.js";
+import { quorumSteps } from "./recovery.js";
 import { shellWord } from "./shell.js";
-import { bestSurvivor, hasAutoMembership, isUp } from "./topology.js";
-import { isWaiting } from "./waiting.js";
+import { checks, curl, etcdctl, memberUrl, type RemedyContext, type Step, variable } from "./steps.js";
+import { hasAutoMembership, isUp } from "./topology.js";
 import type { DiagnosisWords } from "./words.js";
-
-export interface Step {
-  readonly text: string;
-  readonly commands: readonly string[];
-}
-
-export interface RemedyContext {
-  readonly state: ClusterState;
-  readonly words: DiagnosisWords;
-  readonly revision: number;
-  readonly isAuthEnabled: boolean;
-  /** The beginnings of commands, with the reader's certificates and user. `endpoints` is a word of the shell. */
-  readonly tools?: { etcdctl(endpoints: string): string; readonly curl: string };
-  /** How a member was started, if that is known. */
-  readonly commandLineOf?: (member: ReportedMember) => CommandLine | undefined;
-}
-
-export interface CommandLine {
-  readonly flags: readonly string[];
-  readonly dataDir: string;
-}
-
-/** Its value is the member's commit index. Unlike the status, it can be read without signing in. */
-const commitIndexMetric = "etcd_server_proposals_committed_total";
 
 /** Members cannot be replaced without a quorum, or while it is open which cluster stays, so only those steps are offered then. */
 export function hasRemedy(findings: readonly Finding[], index: number): boolean {
@@ -44,9 +21,6 @@ export function hasRemedy(findings: readonly Finding[], index: number): boolean 
   if (finding?.kind === "corrupt" && finding.memberId === "0") return !findings.some(({ kind }) => kind === "disputed");
   return findings[index]?.kind !== "noSpace" || findings[index - 1]?.kind !== "noSpace";
 }
-
-/** Stands for a member's client URL where that is not known, as when only peer ports have responded. */
-const memberUrl = variable("MEMBER_URL").slice(1, -1);
 
 export function remedyFor(finding: Finding, context: RemedyContext): readonly Step[] {
   return stepsFor(finding, context).map(({ text, commands }) => {
@@ -109,25 +83,37 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
         { text: steps.restart, commands: checks(context, [finding.member]) },
         ...replacementSteps(context, steps.replace, finding.member, replaceCommand),
       ];
+    case "notMember":
+      return [
+        {
+          text: forRole(words, steps.addFormerLearner, finding.member),
+          commands: removeAndAdd(context, finding.member).slice(1),
+        },
+      ];
     case "waiting":
       return waitingSteps(context, finding.member);
     case "unresponsive":
       return [{ text: steps.checkProcess, commands: checks(context, [finding.member]) }];
     case "unstarted":
       if (hasAutoMembership(state)) return [];
-      return [{ text: steps.startOrRemove, commands: [run(`member remove ${formatId(finding.member.id)}`)] }];
+      return [
+        {
+          text: forRole(words, steps.startOrRemove, finding.member),
+          commands: [run(`member remove ${formatId(finding.member.id)}`)],
+        },
+      ];
     case "backupNotRestored":
       return [obstacleStep(finding.obstacle, words)];
-    case "disconnected": {
-      const commands = curl("curl", finding.peer.peerUrls);
-      const unknownUrl = `curl --max-time 5 --url ${variable("PEER_URL")}/version`;
-      return [
-        { text: words.checkLink(nameOf(finding.member)), commands: commands.length > 0 ? commands : [unknownUrl] },
-      ];
-    }
+    case "disconnected":
+      return [linkStep(words, finding)];
     default:
       return [];
   }
+}
+
+function linkStep(words: DiagnosisWords, { member, peer }: Extract<Finding, { kind: "disconnected" }>): Step {
+  const [command = `curl --max-time 5 --url ${variable("PEER_URL")}/version`] = curl("curl", peer.peerUrls);
+  return { text: words.checkLink(nameOf(member)), commands: [command] };
 }
 
 function onlyVoterOf({ members }: ClusterState): ReportedMember | undefined {
@@ -157,63 +143,6 @@ function rivalSteps(words: DiagnosisWords, { kind, isHeld, memberId }: Rival): r
   if (kind === "held") return [compareCopy];
   if (isHeld === true) return [words.emptyFormerMember(formatId(memberId))];
   return kind === "other-cluster" ? [leaveNeighbour, chooseCluster] : [chooseCluster];
-}
-
-function quorumSteps(context: RemedyContext, needed: number): readonly Step[] {
-  const { state, words } = context;
-  const down = state.members.filter((member) => !member.isLearner && !isUp(state, member));
-  const restart = { text: restartAdvice(words, down, needed), commands: checks(context, down) };
-  const survivor = bestSurvivor(state);
-  if (survivor === undefined) return [restart, ...replicaSteps(context)];
-  const name = survivor.name === "" ? variable("NAME") : shellWord(survivor.name);
-  const known = context.commandLineOf?.(survivor);
-  const directory = known === undefined ? variable("DATA_DIR") : shellWord(known.dataDir);
-  const copy =
-    known === undefined ? `"\${DATA_DIR%/}.backup"` : shellWord(`${known.dataDir.replace(/\/+$/, "")}.backup`);
-  const flags = known?.flags.map(shellWord).join(" ") ?? `--name=${name} --data-dir=${directory}`;
-  const commands = [`cp -a ${directory} ${copy}`, `etcd --force-new-cluster ${flags}`];
-  const text = words.forceNewCluster(nameOf(survivor), { isAutomatic: hasAutoMembership(state) });
-  return [restart, ...comparisonSteps(context, survivor), { text, commands }];
-}
-
-/** No voter responds, but a replica may have nearly all of the data. */
-function replicaSteps(context: RemedyContext): readonly Step[] {
-  const applied = ({ probe }: ReportedMember): number => probe.view?.appliedIndex ?? 0;
-  const [replica] = context.state.members
-    .filter(({ probe: { view } }) => view?.replica !== undefined && !view.isQuarantined)
-    .sort((a, b) => applied(b) - applied(a));
-  if (replica === undefined) return [];
-  if (context.isAuthEnabled) {
-    const known = context.commandLineOf?.(replica);
-    const salvage = `etcdutl salvage replica.db --data-dir=${known ? shellWord(known.dataDir) : variable("DATA_DIR")}`;
-    return [{ text: context.words.salvageReplica(nameOf(replica)), commands: [salvage] }];
-  }
-  const [url] = replica.clientUrls;
-  const save = `${etcdctlAt(context, url === undefined ? variable("ENDPOINTS") : shellWord(url))} snapshot save replica.db`;
-  return [{ text: context.words.recoverFromReplica(nameOf(replica)), commands: [save] }];
-}
-
-/** Only members that may still have their data can bring the quorum back. */
-function restartAdvice(words: DiagnosisWords, down: readonly ReportedMember[], needed: number): string {
-  const waiting = down.filter(isWaiting).map(nameOf);
-  const others = down.filter((member) => !isWaiting(member)).map(nameOf);
-  const restart = words.restoreQuorum(needed, others.join(", "));
-  if (waiting.length === 0) return restart;
-  return `${words.restartIsUseless(waiting.join(", "))} ${others.length >= needed ? restart : words.quorumNeedsData}`;
-}
-
-/** A running voter that gave no view, such as a Go member, may have committed more than the survivor. */
-function comparisonSteps({ state, words, tools }: RemedyContext, survivor: ReportedMember): readonly Step[] {
-  const unknown = state.members.filter(
-    (member) => !member.isLearner && member.probe.view === undefined && isUp(state, member),
-  );
-  if (unknown.length === 0) return [];
-  const commands = [survivor, ...unknown].map(({ clientUrls: [url] }) => {
-    const metrics = url === undefined ? `"${memberUrl}/metrics"` : shellWord(`${url}/metrics`);
-    return `${tools?.curl ?? "curl"} --silent --show-error --max-time 5 --url ${metrics} | grep '^${commitIndexMetric}'`;
-  });
-  const text = words.compareCommits(unknown.map(nameOf).join(", "), nameOf(survivor));
-  return [{ text, commands: [...new Set(commands)] }];
 }
 
 /** Replacing the wrong members one at a time would let each copy from the next. */
@@ -270,7 +199,7 @@ function replacementSteps(
   const commands = member === undefined ? [] : commandsFor(context, member);
   const usual = isAutomatic
     ? [{ text: words.steps.replaceAutomatically, commands: [] }, ...admissionSteps(context)]
-    : [{ text, commands }];
+    : [{ text: forRole(words, text, member), commands }];
   if (member === undefined || !isVoteNeeded(state, member)) return usual;
   const missing = state.members.filter((other) => !other.isLearner && !isUp(state, other));
   if (missing.length > 0) {
@@ -281,6 +210,15 @@ function replacementSteps(
     { text: words.steps.removeRunning, commands: commands.slice(0, 1) },
     ...(isAutomatic ? usual : [{ text: words.steps.addAgain, commands: commands.slice(1) }]),
   ];
+}
+
+/** The member list does not say which learners are replicas, so the settings that etcdctl prints lack the flag. */
+function forRole({ steps }: DiagnosisWords, text: string, member: ReportedMember | undefined): string {
+  if (member?.isLearner !== true) return text;
+  return withSentence(
+    text,
+    member.probe.view?.replica === undefined ? steps.mayNeedReplicaFlag : steps.needsReplicaFlag,
+  );
 }
 
 /** Whether the other voters lose their quorum when `member` stops. A damaged member still votes. */
@@ -304,35 +242,4 @@ function removeAndAdd(context: RemedyContext, member: ReportedMember): readonly 
     `member add --peer-urls=${urls} ${member.isLearner ? "--learner " : ""}${name.startsWith("-") ? "-- " : ""}${name}`,
   ];
   return commands.map((command) => etcdctl(context, command, member));
-}
-
-/** Commands that show whether members respond. They work without a quorum, which signing in does not. */
-function checks(context: RemedyContext, members: readonly ReportedMember[]): readonly string[] {
-  const program = context.tools?.curl ?? "curl";
-  const urls = members.flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
-  if (urls.length === 0) return [`${program} --max-time 5 "${memberUrl}/version"`];
-  if (context.isAuthEnabled) return urls.flatMap((url) => curl(program, [url]));
-  return [`${etcdctlAt(context, shellWord(urls.join(",")))} endpoint status --write-out=table`];
-}
-
-function curl(program: string, [url]: readonly string[]): readonly string[] {
-  return url === undefined ? [] : [`${program} --max-time 5 --url ${shellWord(`${url}/version`)}`];
-}
-
-/** A command for the voters that respond, other than `except`. */
-export function etcdctl(context: RemedyContext, command: string, except?: ReportedMember): string {
-  const urls = context.state.members
-    .filter((member) => member !== except && member.probe.kind === "responded" && !member.isLearner)
-    .flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
-  const endpoints = urls.length === 0 ? variable("ENDPOINTS") : shellWord(urls.join(","));
-  return `${etcdctlAt(context, endpoints)} ${command}`;
-}
-
-function etcdctlAt({ tools, isAuthEnabled }: RemedyContext, endpoints: string): string {
-  return tools?.etcdctl(endpoints) ?? `etcdctl --endpoints=${endpoints}${isAuthEnabled ? " --user=root" : ""}`;
-}
-
-/** For what is not known here. The shell refuses to run the command while the variable is not set. */
-function variable(name: string): string {
-  return `"\${${name}:?}"`;
 }

@@ -1,7 +1,7 @@
 /** A finding as a sentence. */
 
 import { groupsText } from "./backups.js";
-import { type ClusterState, nameOf } from "./cluster-state.js";
+import { type ClusterState, nameAndUrlOf, nameOf } from "./cluster-state.js";
 import { type Finding, quorumOf } from "./findings.js";
 import { formatId, formatMoment } from "./format.js";
 import { lastLeaderOf, nameOfId } from "./topology.js";
@@ -40,6 +40,8 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
       return words.foundNoSpace(nameOfId(state, finding.memberId));
     case "unreachable":
       return words.foundUnreachable(name);
+    case "notMember":
+      return words.foundNotMember(nameAndUrlOf(finding.member));
     case "waiting":
       return words.foundWaiting(name);
     case "quarantined":

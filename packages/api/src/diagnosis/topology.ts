@@ -52,14 +52,6 @@ export function highestCommit(report: ClusterReport): number {
   return Math.max(0, ...viewsIn(report).map(({ committedIndex }) => committedIndex));
 }
 
-/** The responding, undamaged voter with the highest commit index: `--force-new-cluster` keeps only committed entries. */
-export function bestSurvivor({ members }: ClusterReport): ReportedMember | undefined {
-  const committed = ({ probe }: ReportedMember): number => probe.view?.committedIndex ?? 0;
-  return members
-    .filter(({ probe, isLearner }) => probe.view !== undefined && !probe.view.isQuarantined && !isLearner)
-    .sort((a, b) => committed(b) - committed(a))[0];
-}
-
 export function hasAutoMembership(report: ClusterReport): boolean {
   return viewsIn(report).some(({ autoMembership }) => autoMembership !== undefined);
 }

@@ -2,13 +2,16 @@
 
 import { salvageWords } from "./damage-advice.js";
 
+/** Follows each step that gives a member a new data directory. An old log would bring the old state back. */
+const moveLog = "If it has a --wal-dir, move that aside too, before it starts.";
+
 export const diagnosisWords = {
   foundNoMember:
     "No endpoint serves /debug/vars and /metrics. Check that the members are running, and check the --endpoints and certificates given to etcd console. Its log has the errors.",
   foundOtherCluster: (member: string, clusterId: string): string =>
     `There are two clusters: ${member} reaches a member of cluster ${clusterId} that has the same --join token or certificates.`,
   emptyFormerMember: (memberId: string): string =>
-    `A process waits with the files of member ${memberId} of that cluster, and logs "this member waits". If this cluster has the data that you need, stop that process, move its data directory aside, and start it again. Otherwise stop this cluster, and start that process once with --unsafe-rejoin.`,
+    `A process waits with the files of member ${memberId} of that cluster, and logs "this member waits". If this cluster has the data that you need, stop that process, move its data directory aside, and start it again. ${moveLog} Otherwise stop this cluster, and start that process once with --unsafe-rejoin.`,
   foundSplit: (member: string, other: string): string =>
     `There are two clusters with one ID: ${member} reaches ${other}, which runs apart from it. Clients that use both see different data.`,
   foundDuplicate: (member: string): string =>
@@ -35,6 +38,8 @@ export const diagnosisWords = {
   foundNoSpace: (member: string): string =>
     `NOSPACE alarm: ${member} has exceeded its quota. The cluster accepts only reads and deletes.`,
   foundUnreachable: (member: string): string => `${member} is unreachable.`,
+  foundNotMember: (member: string): string =>
+    `${member} is no member of this cluster, but still runs with its old data. The voters were restored without it, or it was removed. Clients that use it fail or read old data.`,
   foundWaiting: (member: string): string => `${member} runs without usable data, and waits to rejoin the cluster.`,
   foundQuarantined: (member: string): string =>
     `${member} is quarantined: its data is damaged, and it refuses reads and writes. Clients must use other members.`,
@@ -52,10 +57,6 @@ export const diagnosisWords = {
     `The replica ${member} is short of disk space, so it serves no clients. Free some space or enlarge its disk, and it serves again by itself.`,
   foundReplicaMemory: (member: string): string =>
     `The replica ${member} is short of memory, so it serves no clients. Give it more (the container's limit, or --memory-limit-bytes), or delete keys and compact.`,
-  recoverFromReplica: (member: string): string =>
-    `Only if all voters are lost for good: keep the replica ${member} running, save its snapshot, and restore a new cluster from that (docs/operations/zones.md). Writes that had not reached it are lost.`,
-  salvageReplica: (member: string): string =>
-    `Only if all voters are lost for good: stop the replica ${member}, make a snapshot from its data directory, and restore a new cluster from that (docs/operations/zones.md). Writes that had not reached it are lost. "snapshot save" does not work, because nobody can sign in without a quorum. On its host:`,
   foundBackupLagging: (member: string, seconds: number): string =>
     `The continuous backup of ${member} is ${seconds} s behind, and may not be restorable. Check its log and the backup store.`,
   foundBackupNotCurrent: (member: string, history: string): string =>
@@ -78,10 +79,25 @@ export const diagnosisWords = {
   quorumNeedsData:
     "The quorum cannot return without them. If their data directories still exist, for example on a volume that is not mounted, start them on those, which loses nothing. Otherwise take the next step. To check them:",
   compareCommits: (members: string, survivor: string): string =>
-    `The commit index of ${members} is not known here. Compare it with that of ${survivor} before the next step, and take that step on the member with the highest.`,
+    `The commit index of ${members} is not known here. Compare it with that of ${survivor} before the next step, and recover from the member with the highest (docs/operations/doctor.md).`,
   setMemberUrl: "Set MEMBER_URL to the client URL of each such member in turn, for example http://10.0.0.2:2379.",
-  forceNewCluster: (member: string, { isAutomatic }: { readonly isAutomatic: boolean }): string =>
-    `Only if the unreachable members are lost for good, and not just cut off from here: stop all members and start a new cluster from ${member}, which has the highest known commit index. Writes that it has not seen committed are lost. On its host, set DATA_DIR and add its usual URL and TLS flags. Afterwards remove --force-new-cluster, and ${isAutomatic ? "start" : "add"} the other members with empty data directories.`,
+  logPosition: (index: number, revision: number | undefined): string =>
+    `index ${index}${revision ? ` (revision ${revision})` : ""}`,
+  candidate: (member: string, position: string): string => `${member} at ${position}`,
+  checkTakenUrls: (members: string): string =>
+    `Other members respond at the peer URLs of ${members}. If those are the restored voters, the processes shown here are no members of their cluster. Run etcdctl doctor with the client URLs of both.`,
+  chooseCandidate: (candidates: string): string =>
+    `No member is chosen for a recovery, because a restore may have replaced the history of some, and the indexes of two histories cannot be compared. The candidates are: ${candidates}. Leave out those whose data are from before the last restore, and recover from the highest index among the rest (docs/operations/doctor.md). Keep the files of all until that has succeeded.`,
+  startLearners: (members: string): string =>
+    `These learners or replicas do not respond, and may have later writes: ${members}. If their data still exist, start them and check the cluster again before you go on.`,
+  forceNewCluster: (member: string, position: string): string =>
+    `Only if the unreachable members are lost for good, and not just cut off from here: stop all members and start a new cluster from ${member}, which has the highest known commit index. This loses every write after ${position}, even if it was acknowledged, and later writes reuse those revisions, so restart clients that watch.`,
+  recoverFromLearner: (member: string, position: string): string =>
+    `Only if the unreachable members are lost for good, and not just cut off from here: restore a new cluster from a snapshot of ${member}, which has the highest known commit index but does not vote. This loses every write after ${position}. Do not use it if the voters were restored after it was added.`,
+  keepFiles: (members: string): string =>
+    `Keep the data directories and logs of ${members} until the new cluster serves and you have checked its data.`,
+  rejoinVoters: ({ isAutomatic }: { readonly isAutomatic: boolean }): string =>
+    `Once the new cluster works, restart its member without --force-new-cluster, and ${isAutomatic ? "start" : "add"} the other members with empty data directories.`,
   keepVote: (member: string, missing: string): string =>
     `Do not stop ${member} yet: the quorum needs its vote. First bring back ${missing}. To check:`,
   checkLink: (member: string): string =>
@@ -91,20 +107,33 @@ export const diagnosisWords = {
   noLeaderWithJoin: (leader: string): string =>
     `The leader ${leader} runs without --join, so it adds no member, and no other voter with it can take over. Restart the voters one by one as etcd-ts with --join.`,
   steps: {
+    useUsualEnvironment: "Run the commands on its host, in its usual directory and environment.",
+    addUsualFlags:
+      "Run the commands on its host, with DATA_DIR set and its usual flags added. If its settings are variables, add ETCD_FORCE_NEW_CLUSTER=true to them instead.",
+    copyLog: "If it has a --wal-dir, copy that directory too, and keep the setting.",
+    saveRunning: "Keep it running, and save the snapshot:",
+    saveStopped: "Stop it, and make the snapshot from its data directory, on its host.",
+    addLogFlag: "If it has a --wal-dir, add that flag.",
+    restoreVoters:
+      "Stop all members. On each voter of the new cluster, move any old data directory aside, set the variables and restore that file. If the voter has a --wal-dir, move that aside too, and add the flag. INITIAL_CLUSTER lists these voters as NAME=PEER_URL, and NEW_TOKEN is one new word for all of them. Then start them with their usual flags.",
+    rejoinLearners:
+      'Add each replica again with "etcdctl member add --learner", and start it with an empty data directory and --replica.',
+    moveFilesAside: "Before a member joins again, move aside its old data directory and any --wal-dir.",
+    addFormerLearner: `Stop it, and move its data directory aside. ${moveLog} Keep those files until you are sure that this cluster has all the writes that you need. Then add it again, and start it with the settings that the command prints.`,
+    needsReplicaFlag: "Also give it --replica.",
+    mayNeedReplicaFlag: "If it is a replica, also give it --replica.",
     leaveNeighbour:
       "If the other cluster is meant to exist and has only got a member's address, leave both running. Correct DNS, or start a new member at another address, and give each cluster its own --initial-cluster-token. Otherwise take the next step.",
     chooseCluster:
-      "Stop the clients, and find out which side has the data that you need. Stop the processes of the other side and keep a copy of their data directories, which may hold acknowledged writes. Then add those machines again with empty data directories.",
-    emptyCopy: "If it runs on a copy, stop it and move its data directory aside. Then start it again, or not at all.",
-    compareCopy:
-      "The member is the only voter, so the waiting process may be the original, and may hold writes that the member lacks. To go on from its files, stop the member and start that process once with --unsafe-rejoin. Otherwise stop it and move its data directory aside.",
+      "Stop the clients, and find out which side has the data that you need. Stop the processes of the other side and move aside their data directories and any --wal-dir, which may hold acknowledged writes. Then add those machines again with empty data directories.",
+    emptyCopy: `If it runs on a copy, stop it and move its data directory aside. Then start it again, or not at all. ${moveLog}`,
+    compareCopy: `The member is the only voter, so the waiting process may be the original, and may hold writes that the member lacks. To go on from its files, stop the member and start that process once with --unsafe-rejoin. Otherwise stop it and move its data directory aside. ${moveLog}`,
     alignToken:
       "Give all members the same secret in their --join-token-file, and restart those whose file has changed since their start, one at a time. If you are changing the token, finish those restarts.",
     alignName:
       "Give all members the same --initial-cluster-token or, if none has that flag, the same --join. Restart those that you have changed, one at a time. If you are changing one of these flags, finish those restarts.",
     updateUrls: "Only if the member has moved and no longer runs at its old URL, set PEER_URLS to its new ones:",
-    replaceByHand:
-      "Or replace it by hand: stop it and run this command. While that waits, start the member with an empty data directory and the settings that it prints, in place of the --join flags.",
+    replaceByHand: `Or replace it by hand: stop it and run this command. While that waits, start the member with an empty data directory and the settings that it prints, in place of the --join flags. ${moveLog}`,
     checkPeers:
       "If it lasts, check the connections in the table below, and each member's log for slow disks. To see every member's state:",
     reclaim:
@@ -113,11 +142,9 @@ export const diagnosisWords = {
     repairCopying: "It is repairing itself with a copy from another member, and will serve again. Check its disk.",
     repairWaiting:
       "It repairs itself as soon as a healthy member sends it a copy. Go on only if its log says that none can.",
-    replaceQuarantined:
-      "Stop it, move its data directory aside and check its disk. Then replace it, and start it with the settings that the second command prints:",
+    replaceQuarantined: `Stop it, move its data directory aside and check its disk. Then replace it, and start it with the settings that the second command prints. ${moveLog}`,
     removeRunning: "The quorum needs its vote, so remove it while it still runs:",
-    addAgain:
-      "Stop it, move its data directory aside and check its disk. Then add it again, and start it with the settings that this prints:",
+    addAgain: `Stop it, move its data directory aside and check its disk. Then add it again, and start it with the settings that this prints. ${moveLog}`,
     awaitHistory: "Wait. The history becomes current when the one that it comes from has shown no life for 20 seconds.",
     chooseHistory:
       "If this cluster is a drill or a copy, give it another backup location. If it has lost its data, restore a backup (docs/operations/restore.md). Only if it has the data that you want to keep, set BACKUP_URL to its --backup-url or --backup-dir, and make its history current:",
@@ -126,7 +153,7 @@ export const diagnosisWords = {
     correctRestoreStore: "Set --restore-from to the --backup-url, or remove it, and restart the members one at a time.",
     correctRestoreIdentity:
       "Put the private key of a --backup-recipient into the --restore-identity-file, or remove that flag.",
-    salvage: `No other voter can supply the data, so ${salvageWords.save}. Then ${salvageWords.restore} (docs/operations/corruption.md).`,
+    salvage: `No other voter can supply the data, so ${salvageWords.save}. Then ${salvageWords.restore} (docs/operations/corruption.md). If the members have a --wal-dir, give it to both commands, and move the old log aside between them.`,
     disarmRepaired:
       'If the member has since logged "repaired the database", or you have run "etcdutl verify --accept-damage", disarm the CORRUPT alarm and skip the other steps. After --accept-damage, write the keys that it listed again.',
     useLearner:
@@ -138,18 +165,15 @@ export const diagnosisWords = {
       "If no version has a majority, compare the hashes, and then the keys, and decide which version is right. If the hashes are equal, a snapshot has replaced the other version, which is in member/lmdb-N.kept of the member that reports it. Compare its keys (docs/operations/corruption.md), disarm the alarm, write the wrong keys again, remove that directory, and restart that member.",
     discardVersion:
       "If the hashes differ, stop all members that have a wrong version. On each, set DATA_DIR and move the database away, but not the log. Only then start them: they copy the right version. Members of Go etcd or an earlier release must be replaced instead.",
-    replaceCorrupt:
-      "If the alarm stays, replace the member whose hash differs, and start it with an empty data directory:",
+    replaceCorrupt: `If the alarm stays, replace the member whose hash differs, and start it with an empty data directory. ${moveLog}`,
     restart:
       "Check its process and network. If it is restarted with its data directory, it catches up by itself. To check it:",
-    replace:
-      "Only if its data is lost: run this command. While it waits, start the member with an empty data directory and the settings that it prints.",
-    replaceAutomatically:
-      "Only if its data is lost or stays damaged: stop it, move its data directory aside and start it again with --join. It rejoins by itself under a new ID.",
+    replace: `Only if its data is lost: run this command. While it waits, start the member with an empty data directory and the settings that it prints. ${moveLog}`,
+    replaceAutomatically: `Only if its data is lost or stays damaged: stop it, move its data directory aside and start it again with --join. It rejoins by itself under a new ID. ${moveLog}`,
     rejoins:
       "It rejoins by itself under a new ID, and needs no restart, provided that it has the same --join and --initial-cluster-token as the others. If it goes on waiting, its log says what for.",
     checkProcess: "It may be frozen or overloaded, or not reachable from here. To check it:",
-    startOrRemove: "Start it with --initial-cluster-state=existing, or remove it:",
+    startOrRemove: "Start it with --initial-cluster-state=existing. Or remove it:",
   },
 };
 

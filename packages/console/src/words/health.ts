@@ -3,6 +3,8 @@
 import { diagnosisWords as english } from "@etcd-ts/api/internal";
 import { both } from "./both.js";
 
+const moveLog = "如果它有 --wal-dir，请在启动前将其一并移走。";
+
 export const healthWords = {
   clusterId: both("Cluster ID", "集群 ID"),
   conditions: both(
@@ -104,7 +106,7 @@ export const healthWords = {
   emptyFormerMember: both(
     english.emptyFormerMember,
     (memberId) =>
-      `有一个进程持有该集群成员 ${memberId} 的文件并在等待，其日志中有 "this member waits"。如果本集群拥有所需的数据，请停止该进程，移走其数据目录后重新启动。否则请停止本集群，并以 --unsafe-rejoin 启动该进程一次。`,
+      `有一个进程持有该集群成员 ${memberId} 的文件并在等待，其日志中有 "this member waits"。如果本集群拥有所需的数据，请停止该进程，移走其数据目录后重新启动。${moveLog}否则请停止本集群，并以 --unsafe-rejoin 启动该进程一次。`,
   ),
   foundSplit: both(
     english.foundSplit,
@@ -189,16 +191,6 @@ export const healthWords = {
     (member) =>
       `副本 ${member} 的内存不足，已停止为客户端服务。请增加内存（容器的限额或 --memory-limit-bytes），或者删除键并压缩历史。`,
   ),
-  recoverFromReplica: both(
-    english.recoverFromReplica,
-    (member) =>
-      `仅当所有投票成员都已永久丢失：保持副本 ${member} 运行，保存它的快照，并用该快照恢复出新的集群（docs/operations/zones.md）。尚未到达该副本的写入会丢失。`,
-  ),
-  salvageReplica: both(
-    english.salvageReplica,
-    (member) =>
-      `仅当所有投票成员都已永久丢失：停止副本 ${member}，从其数据目录生成快照，并用该快照恢复出新的集群（docs/operations/zones.md）。尚未到达该副本的写入会丢失。没有多数派时无法登录，因此 "snapshot save" 不可用。请在其主机上执行：`,
-  ),
   replicaLag: both(
     (time: string) => `lag ${time}`,
     (time) => `延迟 ${time}`,
@@ -247,16 +239,55 @@ export const healthWords = {
   compareCommits: both(
     english.compareCommits,
     (members, survivor) =>
-      `此处无法得知 ${members} 的提交索引。执行下一步之前，请将其与 ${survivor} 的比较，并在索引最高的成员上执行下一步。`,
+      `此处无法得知 ${members} 的提交索引。执行下一步之前，请将其与 ${survivor} 的比较，并从索引最高的成员恢复（docs/operations/doctor.md）。`,
   ),
   setMemberUrl: both(
     english.setMemberUrl,
     "请依次将 MEMBER_URL 设为每个相关成员的客户端 URL，例如 http://10.0.0.2:2379。",
   ),
+  foundNotMember: both(
+    english.foundNotMember,
+    (member) =>
+      `${member} 不是本集群的成员，但仍带着旧数据运行。投票成员已在没有它的情况下恢复，或者它已被移除。使用它的客户端会失败或读到旧数据。`,
+  ),
+  logPosition: both(
+    english.logPosition,
+    (index, revision) => `索引 ${index}${revision ? `（revision ${revision}）` : ""}`,
+  ),
+  candidate: both(english.candidate, (member, position) => `${member}，${position}`),
+  checkTakenUrls: both(
+    english.checkTakenUrls,
+    (members) =>
+      `${members} 的 peer URL 上有其他成员在响应。如果它们是恢复后的投票成员，那么此处显示的进程不是其集群的成员。请用双方的客户端 URL 运行 etcdctl doctor。`,
+  ),
+  chooseCandidate: both(
+    english.chooseCandidate,
+    (candidates) =>
+      `未选定用于恢复的成员，因为部分成员的历史可能已被一次恢复取代，而两段历史的索引无法比较。候选成员：${candidates}。请排除数据早于上次恢复的成员，再从其余成员中索引最高者恢复（docs/operations/doctor.md）。成功之前请保留所有成员的文件。`,
+  ),
+  startLearners: both(
+    english.startLearners,
+    (members) =>
+      `以下 learner 或副本没有响应，但可能有更新的写入：${members}。如果其数据仍在，请先启动它们并重新检查集群，然后再继续。`,
+  ),
   forceNewCluster: both(
     english.forceNewCluster,
-    (member, { isAutomatic }) =>
-      `仅当无法连接的成员已永久丢失（而不只是与这里断开）时：停止所有成员，以已知提交索引最高的 ${member} 建立新集群。它尚未得知已提交的写入会丢失。请在其主机上设置 DATA_DIR，并加上平时使用的 URL 和 TLS 参数。之后去掉 --force-new-cluster，再以空数据目录${isAutomatic ? "启动" : "添加"}其他成员。`,
+    (member, position) =>
+      `仅当无法连接的成员已永久丢失（而不只是与这里断开）时：停止所有成员，以已知提交索引最高的 ${member} 建立新集群。${position}之后的写入即使已确认也会丢失，之后的写入会重用这些 revision，因此请重启使用 watch 的客户端。`,
+  ),
+  recoverFromLearner: both(
+    english.recoverFromLearner,
+    (member, position) =>
+      `仅当无法连接的成员已永久丢失（而不只是与这里断开）时：用 ${member} 的快照恢复出新集群，它的已知提交索引最高，但不参与投票。${position}之后的写入会丢失。如果投票成员在添加它之后曾被恢复，请不要使用它。`,
+  ),
+  keepFiles: both(
+    english.keepFiles,
+    (members) => `在新集群开始服务且数据核对无误之前，请保留 ${members} 的数据目录和日志。`,
+  ),
+  rejoinVoters: both(
+    english.rejoinVoters,
+    ({ isAutomatic }) =>
+      `新集群正常后，去掉 --force-new-cluster 重启其成员，再以空数据目录${isAutomatic ? "启动" : "添加"}其他成员。`,
   ),
   checkLink: both(
     english.checkLink,
@@ -277,29 +308,41 @@ export const healthWords = {
       `leader ${leader} 没有设置 --join，因此不会添加成员，也没有设置了该参数的投票成员可以接任。请以带 --join 的 etcd-ts 逐个重启投票成员。`,
   ),
   steps: both(english.steps, {
+    useUsualEnvironment: "请在其主机上，以平时的工作目录和环境执行命令。",
+    addUsualFlags:
+      "请在其主机上设置 DATA_DIR，并加上平时使用的参数执行命令。如果它通过环境变量配置，请改为添加 ETCD_FORCE_NEW_CLUSTER=true。",
+    copyLog: "如果它有 --wal-dir，请一并复制该目录，并保留该设置。",
+    saveRunning: "请保持它运行，并保存快照：",
+    saveStopped: "请停止它，并在其主机上从数据目录生成快照。",
+    addLogFlag: "如果它有 --wal-dir，请加上该参数。",
+    restoreVoters:
+      "停止所有成员。在新集群的每个投票成员上移走旧数据目录，设置变量并恢复该文件。如果该成员有 --wal-dir，请一并移走，并加上该参数。INITIAL_CLUSTER 以 NAME=PEER_URL 的形式列出这些成员，NEW_TOKEN 是它们共用的一个新词。然后以平时的参数启动它们。",
+    rejoinLearners: '用 "etcdctl member add --learner" 重新添加每个副本，并以空数据目录和 --replica 启动它。',
+    moveFilesAside: "成员重新加入之前，请移走其旧数据目录和 --wal-dir（如有）。",
+    addFormerLearner: `请停止它并移走其数据目录。${moveLog}在确认本集群拥有所需的全部写入之前，请保留这些文件。然后重新添加它，并用命令输出的设置启动。`,
+    needsReplicaFlag: "还要为它加上 --replica。",
+    mayNeedReplicaFlag: "如果它是副本，还要为它加上 --replica。",
     leaveNeighbour:
       "如果另一个集群本应存在，只是占用了某个成员的地址，请让两者继续运行。修正 DNS，或在其他地址上启动新成员，并为每个集群设置各自的 --initial-cluster-token。否则请执行下一步。",
     chooseCluster:
-      "先停止客户端，确认哪一方拥有所需的数据。停止另一方的进程并保留其数据目录的副本，其中可能有已确认的写入。然后以空数据目录重新添加这些机器。",
-    emptyCopy: "如果它运行在副本上，请停止它并移走其数据目录；如仍需要，再重新启动。",
-    compareCopy:
-      "该成员是唯一的投票成员，因此等待中的进程可能才是原始成员，并可能持有该成员缺少的写入。若要使用它的文件，请停止该成员，并以 --unsafe-rejoin 启动该进程一次。否则请停止它并移走其数据目录。",
+      "先停止客户端，确认哪一方拥有所需的数据。停止另一方的进程并移走其数据目录和 --wal-dir（如有），其中可能有已确认的写入。然后以空数据目录重新添加这些机器。",
+    emptyCopy: `如果它运行在副本上，请停止它并移走其数据目录；如仍需要，再重新启动。${moveLog}`,
+    compareCopy: `该成员是唯一的投票成员，因此等待中的进程可能才是原始成员，并可能持有该成员缺少的写入。若要使用它的文件，请停止该成员，并以 --unsafe-rejoin 启动该进程一次。否则请停止它并移走其数据目录。${moveLog}`,
     alignToken:
       "让所有成员的 --join-token-file 包含相同的密钥，然后逐个重启启动后该文件有变动的成员。如果正在更换令牌，请完成其余成员的重启。",
     alignName:
       "为所有成员设置相同的 --initial-cluster-token；如果都没有该参数，则设置相同的 --join。然后逐个重启改动过的成员。如果正在更改这些参数，请完成其余成员的重启。",
     updateUrls: "仅当该成员已迁移且不再在旧 URL 上运行时：将 PEER_URLS 设为其新的 URL，然后执行：",
-    replaceByHand:
-      "或者手动替换：停止该成员并执行以下命令，在命令等待期间以空数据目录启动该成员，并用命令输出的设置代替 --join 相关参数。",
+    replaceByHand: `或者手动替换：停止该成员并执行以下命令，在命令等待期间以空数据目录启动该成员，并用命令输出的设置代替 --join 相关参数。${moveLog}`,
     checkPeers: "如果持续如此，请检查下表中的连接情况，并查看各成员日志中是否有磁盘过慢的记录。查看各成员状态：",
     reclaim:
       "删除不需要的键，或调大 --quota-backend-bytes（若成员日志中有 “memory quota exceeded”，则调大内存上限）。然后清除全部历史并回收空间：",
     disarm: "解除警报：",
     repairCopying: "它正在用其他成员的副本自行修复，完成后会恢复服务。请检查它的磁盘。",
     repairWaiting: "一旦有健康成员发来副本，它就会自行修复。仅当其日志表明没有成员能提供副本时，才继续下一步。",
-    replaceQuarantined: "停止该成员，移走其数据目录并检查磁盘。然后替换它，并用第二条命令输出的设置启动：",
+    replaceQuarantined: `停止该成员，移走其数据目录并检查磁盘。然后替换它，并用第二条命令输出的设置启动。${moveLog}`,
     removeRunning: "多数派需要它的投票，因此请在它仍在运行时将其移除：",
-    addAgain: "停止该成员，移走其数据目录并检查磁盘。然后重新添加它，并用此命令输出的设置启动：",
+    addAgain: `停止该成员，移走其数据目录并检查磁盘。然后重新添加它，并用此命令输出的设置启动。${moveLog}`,
     awaitHistory: "请等待。其来源历史连续 20 秒没有活动后，该历史将成为当前历史。",
     chooseHistory:
       "如果此集群是演练或副本，请为它指定其他备份位置。如果它丢失了数据，请从备份恢复（docs/operations/restore.md）。仅当它拥有您要保留的数据时，才将 BACKUP_URL 设为其 --backup-url 或 --backup-dir，并将其历史设为当前历史：",
@@ -307,7 +350,7 @@ export const healthWords = {
     correctRestoreStore: "请将 --restore-from 设为 --backup-url 的值或将其删除，并逐个重启成员。",
     correctRestoreIdentity: "请将某个 --backup-recipient 的私钥写入 --restore-identity-file，或删除该参数。",
     salvage:
-      "没有其他投票成员可以提供数据。请停止所有成员，并对它们的全部数据目录运行 etcdutl salvage。然后在每个成员上恢复它生成的快照；如果备份丢失得更少，则恢复备份（docs/operations/corruption.md）。",
+      "没有其他投票成员可以提供数据。请停止所有成员，并对它们的全部数据目录运行 etcdutl salvage。然后在每个成员上恢复它生成的快照；如果备份丢失得更少，则恢复备份（docs/operations/corruption.md）。如果成员有 --wal-dir，请将其传给这两条命令，并在两者之间移走旧日志。",
     disarmRepaired:
       "如果该成员此后已在日志中记录“repaired the database”，或者你已运行“etcdutl verify --accept-damage”，请解除 CORRUPT 告警，并跳过其余步骤。使用 --accept-damage 之后，请重新写入它列出的键。",
     useLearner:
@@ -318,11 +361,10 @@ export const healthWords = {
       "如果没有任何版本获得多数，请先比较哈希，再比较键，并判定哪个版本正确。如果哈希都相同，说明另一个版本已被快照替换，保存在报告此问题的成员的 member/lmdb-N.kept 中。请比较其中的键（参见 docs/operations/corruption.md），解除警报，重新写入错误的键，删除该目录，然后重启该成员。",
     discardVersion:
       "如果哈希不同，请停止所有持有错误版本的成员。在每个成员上设置 DATA_DIR，移走数据库，但保留日志。全部完成后再启动它们：它们会复制正确的版本。Go etcd 或早期版本的成员则必须替换。",
-    replaceCorrupt: "如果警报持续，请替换哈希不同的成员，并以空数据目录启动它：",
+    replaceCorrupt: `如果警报持续，请替换哈希不同的成员，并以空数据目录启动它。${moveLog}`,
     restart: "请检查它的进程和网络。保留数据目录重启后，它会自行追上。检查命令：",
-    replace: "仅当其数据已丢失时：执行以下命令，并在它等待期间以空数据目录和它输出的设置启动该成员。",
-    replaceAutomatically:
-      "仅当其数据已丢失或持续损坏时：停止该成员，移走其数据目录后带 --join 重新启动。它会以新的 ID 自动重新加入。",
+    replace: `仅当其数据已丢失时：执行以下命令，并在它等待期间以空数据目录和它输出的设置启动该成员。${moveLog}`,
+    replaceAutomatically: `仅当其数据已丢失或持续损坏时：停止该成员，移走其数据目录后带 --join 重新启动。它会以新的 ID 自动重新加入。${moveLog}`,
     rejoins:
       "只要它的 --join 和 --initial-cluster-token 与其他成员相同，它就会以新的 ID 自动重新加入，无需重启。如果一直在等待，其日志会说明原因。",
     checkProcess: "它可能已卡死、过载，或从这里无法访问。检查命令：",

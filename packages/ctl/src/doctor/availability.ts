@@ -2,13 +2,12 @@
 
 import {
   admissionSteps,
-  bestSurvivor,
   diagnosisWords,
   etcdctl,
   type Finding,
   findingsIn,
   formatId,
-  hasAutoMembership,
+  formerLearners,
   hasRemedy,
   heldAtStart,
   isSevere,
@@ -24,7 +23,6 @@ import {
   waitingToJoin,
 } from "@etcd-ts/api/internal";
 import { hasTimedOut } from "./endpoint-probe.js";
-import { gauge } from "./metric-values.js";
 import { type CheckResult, result } from "./result.js";
 import { checkAllDamaged, salvageSteps } from "./salvage.js";
 import type { Survey } from "./survey.js";
@@ -37,6 +35,7 @@ const checkNames: Partial<Record<Finding["kind"], string>> = {
   noLeader: "quorum",
   corrupt: "alarms",
   noSpace: "alarms",
+  notMember: "replicas",
   replicaLagging: "replicas",
   replicaShort: "replicas",
   backupLagging: "backup",
@@ -53,7 +52,6 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
   const words = {
     ...diagnosisWords,
     ...(allDamaged === undefined ? {} : { foundNoLeader: "No member leads, so writes fail." }),
-    forceNewCluster: (name: string) => forceNewCluster(name, survey, shared),
   };
   const context = { ...shared, words };
   const findings = findingsIn(state, undefined);
@@ -88,7 +86,7 @@ function isCritical(finding: Finding, { state }: Survey): boolean {
   const { kind } = finding;
   if (kind === "quarantined") return state.members.every((other) => other === finding.member || other.isLearner);
   if (kind === "backupsDiffer") return finding.affectsLeader;
-  if (kind === "backupNotRestored") return true;
+  if (kind === "backupNotRestored" || kind === "notMember") return true;
   return (isSevere(kind) && kind !== "isolated") || kind === "backupLagging" || kind === "backupMissing";
 }
 
@@ -118,7 +116,7 @@ function noMember(survey: Survey, context: RemedyContext): CheckResult {
     "since its start accepts connections but does not respond: give its peer URL as --endpoints, with a peer certificate if it needs one.";
   const salvage = salvageSteps(survey, context, "Only if every member logs that its database is damaged: ");
   const restore =
-    "Only if every member has lost its data: start them all with --restore-from and the location of your backups (docs/operations/restore.md).";
+    "Only if every member has lost its data: move aside what is left of their data directories and of any --wal-dir, and start them all with --restore-from and the location of your backups (docs/operations/restore.md).";
   const retry =
     "First run doctor again with a longer --command-timeout (the default is 5s). " +
     "A healthy cluster can be too slow to respond in time when it, or this host, is short of CPU.";
@@ -127,27 +125,9 @@ function noMember(survey: Survey, context: RemedyContext): CheckResult {
   return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, ...steps);
 }
 
-function forceNewCluster(name: string, { state, probes }: Survey, { commandLineOf }: RemedyContext): string {
-  const survivor = bestSurvivor(state);
-  const revision = gauge(probes.get(survivor?.id ?? "")?.metrics, "etcd_debugging_mvcc_current_revision");
-  const position = `index ${survivor?.probe.view?.committedIndex}${revision ? ` (revision ${revision})` : ""}`;
-  const settings =
-    survivor && commandLineOf?.(survivor)
-      ? "in its usual directory and environment"
-      : "with DATA_DIR set and its usual flags added; if its settings are variables, add ETCD_FORCE_NEW_CLUSTER=true to them instead";
-  const others = hasAutoMembership(state)
-    ? "start the others with empty data directories"
-    : "add the others with empty data directories";
-  return (
-    `Only if the unreachable members are lost for good, and not just cut off from here: stop all members and start a new cluster from ${name}, ` +
-    `which has the highest known commit index. This loses every write after ${position}, even if it was acknowledged, ` +
-    `and later writes reuse those revisions, so restart clients that watch. Run the commands on its host, ${settings}. ` +
-    `Afterwards restart it without --force-new-cluster, and ${others}.`
-  );
-}
-
 function checkEndpoints({ given, state, probes }: Survey): readonly CheckResult[] {
   const results = given.flatMap(({ endpoint, view, error, clusterId = state.clusterId }) => {
+    if (formerLearners(state).some(({ id }) => id === view?.id)) return [];
     if (view !== undefined && (clusterId !== state.clusterId || !probes.has(view.id))) {
       const message = `${endpoint} is member ${formatId(view.id)}, which does not belong to this cluster. Clients that use both see different data.`;
       return [result("endpoints", "critical", message)];

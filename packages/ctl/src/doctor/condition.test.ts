@@ -160,3 +160,20 @@ test.each([
     expect.objectContaining({ check: "backup", severity, message: expect.stringContaining(text) }),
   );
 });
+
+test.each([
+  ["a slow first backup", { lag_seconds: 20 }, /20s behind.*No attempt has failed/],
+  ["a failing backup", { lag_seconds: 20, failures_total: 1 }, /failed to take a backup/],
+  ["a new leader", { lag_seconds: 1 }, /m1 has just become the leader/],
+  ["a new leader that led long ago", { last_success_timestamp_seconds: now - 2 * day }, /has just become the leader/],
+])("%s is described as that", (_, values, expected) => {
+  const leader = member("m1");
+  leader.probe.view.backup = { kind: "continuous" };
+  const metrics = Object.entries(values)
+    .map(([name, value]) => `etcd_ts_backup_${name} ${value}\n`)
+    .join("");
+  const context = { state: { members: [leader], alarms: [] }, words: diagnosisWords };
+  expect(JSON.stringify(checkMetrics([{ member: leader, metrics, arguments: [] }], context, now * 1000))).toMatch(
+    expected,
+  );
+});

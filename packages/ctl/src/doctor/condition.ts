@@ -161,20 +161,35 @@ function checkBackup(
   nowMs: number,
 ): readonly CheckResult[] {
   const highest = (name: string): number => Math.max(0, ...all.map(({ metrics }) => gauge(metrics, name) ?? 0));
-  const step = { text: 'The members log the cause as "failed to take a backup".', commands: [] };
+  const writers = all.filter(({ member }) => takesBackups(member));
+  // Another member's failures are from the time when it was the leader.
+  const hasFailed = (writers.length > 0 ? writers : all).some(({ metrics }) =>
+    gauge(metrics, "etcd_ts_backup_failures_total"),
+  );
+  const text = hasFailed
+    ? 'The members log the cause as "failed to take a backup".'
+    : "No attempt has failed, so one may still be running. A first backup copies the whole database. Run this command again in a minute, and check the backup store if nothing has changed.";
+  const step = { text, commands: [] };
   const lag = highest("etcd_ts_backup_lag_seconds");
   if (lag > backupLagSeconds.warning) {
     const severity = lag > backupLagSeconds.critical ? "critical" : "warning";
     return [result("backup", severity, `The continuous backup is ${wholeSeconds(lag * 1000)} behind.`, step)];
   }
   const lastMs = highest("etcd_ts_backup_last_success_timestamp_seconds") * 1000;
-  if (lastMs === 0 && highest("etcd_ts_backup_failures_total") > 0) {
-    return [result("backup", "warning", "Every backup since the members started has failed.", step)];
+  if (lastMs === 0 && hasFailed) {
+    return [
+      result("backup", "warning", "On the members that respond, every backup since their start has failed.", step),
+    ];
   }
   // A follower knows only the backups that it took as the leader.
-  const hasWriter = all.some(({ member }) => takesBackups(member));
-  if (!hasWriter && all.some(({ member }) => member.probe.view?.backup !== undefined)) {
+  if (writers.length === 0 && all.some(({ member }) => member.probe.view?.backup !== undefined)) {
     return [result("backup", "unknown", "The leader takes the continuous backup, and no leader has reported on it.")];
+  }
+  // The lag starts at 0 on a new leader, and a store that hangs causes no failure until its time limit.
+  const shipper = writers.find(({ member }) => member.probe.view?.backup?.kind === "continuous");
+  if (shipper !== undefined && nowMs - lastMs > backupAgeMsMax) {
+    const message = `${nameOf(shipper.member)} has just become the leader, and is starting its continuous backup. The backups of an earlier leader are not seen here.`;
+    return [result("backup", "warning", message, { text: "Run this command again in a few seconds.", commands: [] })];
   }
   if (lastMs > 0) {
     const message = `The last backup is ${wholeSeconds(nowMs - lastMs)} old.`;
@@ -182,10 +197,9 @@ function checkBackup(
     const unchecked = members.filter(ignoresCurrentHistory).map(warnOfUncheckedHistory);
     return unchecked.length > 0 ? unchecked : [result("backup", "ok", message)];
   }
-  // The lag starts at 0, and a store that hangs causes no failure until its time limit.
-  if (hasWriter) {
-    const wait = { text: "The first one may still be running. Run this command again in a minute.", commands: [] };
-    return [result("backup", "warning", "No backup has succeeded since the members started.", wait)];
+  if (writers.length > 0) {
+    const names = writers.map(({ member }) => nameOf(member)).join(", ");
+    return [result("backup", "warning", `The first backup since the start of ${names} is not finished.`, step)];
   }
   return [result("backup", "unknown", "No member reports a backup. Those that other programs take are not seen here.")];
 }

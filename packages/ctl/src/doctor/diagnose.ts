@@ -9,6 +9,7 @@ import { commandLineIn } from "./endpoint-probe.js";
 import { checkIdentity } from "./identity.js";
 import { gauge } from "./metric-values.js";
 import type { Diagnosis } from "./output.js";
+import { checkPreferredLeader } from "./preferred-leader.js";
 import { checkReplicas } from "./replicas.js";
 import { type Survey, surveyCluster } from "./survey.js";
 
@@ -39,6 +40,7 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
     ...availability,
     // The cluster report says more about a failing backup than the metrics do.
     ...condition.filter(({ check }) => !availability.some((each) => each.check === check)),
+    ...checkPreferredLeader(context),
     ...checkReplicas(state.members, measured),
     ...checkCertificates(certificates, nowMs),
   ];

@@ -172,7 +172,10 @@ export function commandLineIn(words: readonly string[] = []): CommandLine | unde
   const first = words.findIndex((word) => word.startsWith("-"));
   const flags = first < 0 ? [] : words.slice(first).filter((word) => !/^--?force-new-cluster(=|$)/.test(word));
   if (flags.some((word) => word.includes("xxxxx") || /^--?config-file(=|$)/.test(word))) return undefined;
-  const at = flags.findLastIndex((word) => /^--?data-dir(=|$)/.test(word));
-  const dataDir = at < 0 ? undefined : (/=(.*)/s.exec(flags[at] ?? "")?.[1] ?? flags[at + 1]);
-  return dataDir ? { flags, dataDir } : undefined;
+  const flagValue = (name: string): string | undefined => {
+    const at = flags.findLastIndex((word) => new RegExp(`^--?${name}(=|$)`).test(word));
+    return at < 0 ? undefined : (/=(.*)/s.exec(flags[at] ?? "")?.[1] ?? flags[at + 1]);
+  };
+  const dataDir = flagValue("data-dir");
+  return dataDir ? { flags, dataDir, walDir: flagValue("wal-dir") } : undefined;
 }

@@ -1,6 +1,6 @@
 /** Signs of two clusters in what doctor has seen itself, and the risk of a second founding. */
 
-import { type ClusterState, diagnosisWords, formatId, nameOfId, viewsIn } from "@etcd-ts/api/internal";
+import { type ClusterState, diagnosisWords, formatId, formerLearners, nameOfId, viewsIn } from "@etcd-ts/api/internal";
 import type { EndpointProbe } from "./endpoint-probe.js";
 import { gauge } from "./metric-values.js";
 import { type CheckResult, result } from "./result.js";
@@ -25,8 +25,10 @@ function signsIn({ state, given, discovered }: Survey): readonly string[] {
     probes.filter((probe): probe is Responder => probe.view !== undefined);
   const isListed = ({ view, clusterId = state.clusterId }: Responder): boolean =>
     clusterId === state.clusterId && state.members.some(({ id }) => id === view.id);
-  // The check `endpoints` reports the strangers among the given endpoints.
-  const strangers = responding(discovered).filter((probe) => !isListed(probe));
+  // The check `endpoints` reports the strangers among the given endpoints, and `replicas` the former learners.
+  const strangers = responding(discovered).filter(
+    (probe) => !isListed(probe) && !formerLearners(state).some(({ id }) => id === probe.view.id),
+  );
   const members = responding([...given, ...discovered]).filter(isListed);
   return [
     ...strangers.map(

@@ -64,19 +64,26 @@ export function salvageSteps(
   { commandLineOf }: RemedyContext,
   condition: string,
 ): readonly Step[] {
-  const known = state.members.map((member) => commandLineOf?.(member)?.dataDir);
+  const lines = state.members.map((member) => commandLineOf?.(member));
+  const known = lines.map((line) => line?.dataDir);
   const count = known.length > 1 ? known.length : Math.max(1, given.length);
   // Members on different hosts mostly use the same path, and their copies need others.
   const isKnown = new Set(known.filter((path) => path !== undefined)).size === count;
   const paths = Array.from({ length: count }, (_, at) =>
     isKnown ? shellWord(known[at] ?? "") : `"\${DATA_DIR_${at + 1}:?}"`,
   );
+  const logs = paths.map((_, at) =>
+    isKnown ? shellWord(lines[at]?.walDir || `${known[at]}/member/wal`) : `"\${WAL_DIR_${at + 1}:?}"`,
+  );
+  const hasLogs = lines.some((line) => line?.walDir);
+  const flags = paths.map((path, at) => `--data-dir=${path}${hasLogs ? ` --wal-dir=${logs[at]}` : ""}`);
   const save =
     `${condition}${salvageWords.save}. The directories must be copied or mounted on one host. ` +
-    "The command takes each damaged row from a directory that has it intact, changes none of them, and lists what is lost:";
-  const restore = `Then ${salvageWords.restore}. Add each member's --name, --initial-cluster and --initial-advertise-peer-urls:`;
+    "If the members have a --wal-dir, the command needs one for each --data-dir. " +
+    "It takes each damaged row from a directory that has it intact, changes none of them, and lists what is lost:";
+  const restore = `Then ${salvageWords.restore}. If a member has a --wal-dir, move that aside first, and add the flag. Add each member's --name, --initial-cluster and --initial-advertise-peer-urls:`;
   return [
-    { text: save, commands: [`etcdutl salvage ${snapshot} ${paths.map((path) => `--data-dir=${path}`).join(" ")}`] },
+    { text: save, commands: [`etcdutl salvage ${snapshot} ${flags.join(" ")}`] },
     { text: restore, commands: [`etcdutl snapshot restore ${snapshot} --data-dir="\${NEW_DATA_DIR:?}"`] },
   ];
 }

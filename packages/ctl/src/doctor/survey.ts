@@ -4,15 +4,19 @@ import { setTimeout as delay } from "node:timers/promises";
 import {
   type ClusterMember,
   type ClusterState,
+  excludes,
   findingsIn,
+  isCutOff,
   isSevere,
   knownPeersIn,
   type MemberView,
+  peerUrlTaken,
   quorumOf,
   type ReportedMember,
   samples,
   viewsIn,
   waitingToJoin,
+  withoutFormerLearners,
 } from "@etcd-ts/api/internal";
 import type { Connected } from "../context.js";
 import { type EndpointProbe, probeEndpoint } from "./endpoint-probe.js";
@@ -80,18 +84,18 @@ function isUnsettled(state: ClusterState): boolean {
 
 async function surveyOnce(connected: Connected): Promise<Survey> {
   const probeAll = (endpoints: readonly string[]): Promise<EndpointProbe[]> =>
-    Promise.all(endpoints.map((endpoint) => probeEndpoint(endpoint, connected)));
+    Promise.all(endpoints.map((endpoint) => probeEndpoint(endpoint, connected).then(withIdentity)));
   const given = await probeAll(connected.endpoints);
-  const furthest = [...given].sort((a, b) => (b.view?.appliedIndex ?? -1) - (a.view?.appliedIndex ?? -1));
-  const listed = membersIn(furthest);
   // Peer ports log every client that they refuse, so they are asked only if the user has named one.
   const usesPeerPorts = given.some(({ isPeerPort }) => isPeerPort);
-  const others = listed
+  const others = membersIn(listSources(given, []))
     .filter(({ id }) => !given.some(({ view }) => view?.id === id))
     .flatMap(({ clientUrls, peerUrls }) => (usesPeerPorts ? peerUrls : clientUrls))
     .filter((url) => !connected.endpoints.includes(url));
   const discovered = await probeAll([...new Set(others)].slice(0, advertisedUrlsMax));
-  const all = [...furthest, ...discovered];
+  const furthest = listSources(given, discovered);
+  const listed = membersIn(furthest);
+  const all = [...new Set([...furthest, ...given, ...discovered])];
   const probes = new Map<string, EndpointProbe>();
   for (const { id } of listed) {
     const probe = all.find(({ view }) => view?.id === id);
@@ -106,9 +110,49 @@ async function surveyOnce(connected: Connected): Promise<Survey> {
     // Findings call this member isolated when only it has no leader.
     servedBy: views.find(({ leader }) => leader === "0")?.id ?? "0",
     ...{ isProxied: false, isRedacted: false, members, lastHour: undefined },
+    outsiders: outsidersIn(all, members),
     alarms: furthest.find(({ alarms }) => alarms)?.alarms ?? views[0]?.alarms ?? [],
   };
-  return { state, given, discovered, probes };
+  return { state: withoutFormerLearners(state), given, discovered, probes };
+}
+
+/** Completes the view with what the same address has said in other responses. */
+function withIdentity(probe: EndpointProbe): EndpointProbe {
+  const { view, report, members } = probe;
+  if (view === undefined) return probe;
+  const clusterId = probe.clusterId ?? report?.clusterId ?? view.clusterId;
+  return { ...probe, view: { ...view, clusterId, memberIds: members?.map(({ id }) => id) ?? view.memberIds } };
+}
+
+/** The probes that may supply the member list, furthest first. A learner that no voter knows has an outdated one. */
+function listSources(given: readonly EndpointProbe[], discovered: readonly EndpointProbe[]): readonly EndpointProbe[] {
+  const voters = [...given, ...discovered].flatMap((probe) => (isLearnerAt(probe) ? [] : (probe.view ?? [])));
+  const isCurrent = (probe: EndpointProbe): boolean => {
+    const { view } = probe;
+    if (view === undefined || !isLearnerAt(probe) || !isCutOff(view)) return true;
+    return voters.length === 0 || voters.some((voter) => !excludes(voter, view));
+  };
+  const current = given.filter(isCurrent);
+  const needsOthers = current.length < given.length && !current.some(({ view }) => view);
+  const sources = needsOthers ? discovered.filter(isCurrent) : current;
+  return sources.sort((a, b) => (b.view?.appliedIndex ?? -1) - (a.view?.appliedIndex ?? -1));
+}
+
+function isLearnerAt({ view, members = [], metrics = "" }: EndpointProbe): boolean {
+  const own = members.find(({ id }) => id === view?.id);
+  return own?.isLearner ?? samples(metrics, "etcd_server_is_learner").length > 0;
+}
+
+/** Each is described as its own member list describes it. */
+function outsidersIn(all: readonly EndpointProbe[], members: readonly ReportedMember[]): readonly ReportedMember[] {
+  const outsiders = new Map<string, ReportedMember>();
+  for (const probe of all) {
+    const { view } = probe;
+    if (view === undefined || members.some(({ id }) => id === view.id)) continue;
+    const own = membersIn([probe]).find(({ id }) => id === view.id);
+    if (own !== undefined) outsiders.set(own.id, { ...own, probe: { kind: "responded", view } });
+  }
+  return [...outsiders.values()];
 }
 
 /** Without a token there is no member list, and only the ids are known. */
@@ -123,7 +167,7 @@ function membersIn(probes: readonly EndpointProbe[]): readonly ClusterMember[] {
   return (reported ?? [...new Set(ids)].map((id) => ({ id, ...blank }))).map((member) => {
     const { id, name, peerUrls, clientUrls } = member;
     const own = probes.find(({ view }) => view?.id === id);
-    const isLearner = member.isLearner || samples(own?.metrics ?? "", "etcd_server_is_learner").length > 0;
+    const isLearner = member.isLearner || (own !== undefined && isLearnerAt(own));
     return { id, name, peerUrls, isLearner, clientUrls: own && clientUrls.length === 0 ? [own.endpoint] : clientUrls };
   });
 }
@@ -138,7 +182,7 @@ function resultFor(
   const relayedView = relayed.find(({ view }) => view)?.view;
   const own = probes.get(member.id);
   if (own?.view !== undefined) {
-    const { repair, autoMembership, backup, replica } = relayedView ?? own.view;
+    const { repair, autoMembership, backup, replica, preference } = relayedView ?? own.view;
     const { lastLeader, lastLeaderTerm } = own.view.leader === "0" ? (relayedView ?? own.view) : own.view;
     const connected = own.lacksConnections ? (relayedView?.connected ?? [...probes.keys()]) : own.view.connected;
     const view: MemberView = {
@@ -147,6 +191,7 @@ function resultFor(
       repair,
       autoMembership,
       backup,
+      preference,
       lastLeader,
       lastLeaderTerm,
       connected,
@@ -162,7 +207,8 @@ function resultFor(
   if (tried.some(({ isPeerPort, view }) => isPeerPort && !view)) return { kind: "responded" };
   const isUnstarted = member.name === "" && member.peerUrls.length > 0;
   if (isUnstarted || relayed.some(({ kind }) => kind === "unstarted")) return { kind: "unstarted" };
-  const [probe] = tried;
+  // A member that has had no quorum since its start responds only to its peers.
+  const probe = relayed.find(({ error }) => error === peerUrlTaken) ?? tried[0];
   if (probe !== undefined) return { kind: "failed", error: probe.error ?? "another member responds at this address" };
   return relayed.find(({ kind }) => kind === "failed") ?? { kind: "skipped" };
 }

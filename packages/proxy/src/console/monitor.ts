@@ -4,7 +4,7 @@
  * requests nor the user's token.
  */
 
-import type { ClusterMember, ClusterReport, MemberView, Probe } from "@etcd-ts/api/internal";
+import type { ClusterMember, ClusterReport, MemberView, Probe, ReportedMember } from "@etcd-ts/api/internal";
 import { redacted, shared } from "@etcd-ts/server/internal";
 import { fetchText } from "./fetch-text.js";
 import type { MemberRequest } from "./member-request.js";
@@ -80,7 +80,14 @@ export class ClusterMonitor {
       probe: this.#probeOf(member, probes),
     }));
     const servedBy = this.#endpointIds.get(this.endpoint.origin) ?? "0";
-    const report = { clusterId: this.#clusterId, servedBy, isProxied: true, isRedacted: false, members };
+    const report = {
+      clusterId: this.#clusterId,
+      servedBy,
+      isProxied: true,
+      isRedacted: false,
+      members,
+      outsiders: outsidersIn(probes, members),
+    };
     return isListed ? report : redacted(report);
   }
 
@@ -160,6 +167,20 @@ export class ClusterMonitor {
     if (probe?.kind === "responded") return { kind: "failed", error: "another member responds at this address" };
     return probe ?? { kind: "skipped" };
   }
+}
+
+/** They have no names or URLs, so a redacted report can keep them. */
+function outsidersIn(
+  probes: ReadonlyMap<string, EndpointProbe>,
+  members: readonly ClusterMember[],
+): readonly ReportedMember[] {
+  const outsiders = new Map<string, ReportedMember>();
+  for (const { probe, isLearner } of probes.values()) {
+    const id = probe.view?.id;
+    if (id === undefined || members.some((member) => member.id === id)) continue;
+    outsiders.set(id, { id, name: "", peerUrls: [], clientUrls: [], isLearner, probe });
+  }
+  return [...outsiders.values()];
 }
 
 function viewOf(result: EndpointProbe | undefined): MemberView | undefined {

@@ -5,7 +5,7 @@
  *  `/debug/vars` show to everyone; names and URLs are included only where the member list is open to the caller.
  */
 
-import { type ClusterReport, type Probe, waitingToJoin } from "@etcd-ts/api/internal";
+import { type ClusterReport, type Probe, peerUrlTaken, waitingToJoin } from "@etcd-ts/api/internal";
 
 /** How long a member has to respond. The page waits longer for the whole report. */
 export const probeTimeoutMs = 2000;
@@ -19,7 +19,8 @@ export function redacted(report: ClusterReport): ClusterReport {
 }
 
 function redactedProbe(probe: Probe): Probe {
-  if (probe.kind === "failed") return probe.error === waitingToJoin ? probe : { ...probe, error: "" };
+  if (probe.kind === "failed")
+    return [waitingToJoin, peerUrlTaken].includes(probe.error) ? probe : { ...probe, error: "" };
   if (probe.kind !== "responded" || probe.view?.autoMembership === undefined) return probe;
   const { autoMembership } = probe.view;
   const steps = autoMembership.steps.map((step) => ({ ...step, name: "" }));

@@ -1,4 +1,4 @@
-import { waitingToJoin } from "@etcd-ts/api/internal";
+import { peerUrlTaken, waitingToJoin } from "@etcd-ts/api/internal";
 import { expect, test } from "vitest";
 import { redacted, shared } from "./report.js";
 import { probePeer } from "./survey.js";
@@ -47,4 +47,9 @@ test("callers share a pending result, and a recent one", async () => {
   expect(await get()).toBe(1);
   now = 500;
   expect(await get()).toBe(2);
+});
+
+test("a redacted report says that another member has a peer's URL", async () => {
+  const probe = await probePeer(network(200, '{"id":"8"}'), { ...peer, peerUrls: ["up"] });
+  expect(redacted({ members: [{ ...peer, probe }] }).members[0].probe.error).toBe(peerUrlTaken);
 });

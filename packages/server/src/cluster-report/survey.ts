@@ -1,6 +1,6 @@
 /** Makes the cluster report on a member, by asking every other member at its peer port. */
 
-import { type ClusterReport, type MemberView, type Probe, waitingToJoin } from "@etcd-ts/api/internal";
+import { type ClusterReport, type MemberView, type Probe, peerUrlTaken, waitingToJoin } from "@etcd-ts/api/internal";
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import type { Network } from "../env.js";
 import type { Member } from "../member/member.js";
@@ -46,7 +46,7 @@ export async function probePeer(network: Pick<Network, "post">, { id, name, peer
     if (status === 503 && text.startsWith(waitingToJoin)) throw new Error(waitingToJoin);
     if (status !== 200) throw new Error(`HTTP status ${status}`);
     const view = JSON.parse(text) as MemberView;
-    if (view.id !== String(id)) throw new Error("another member responds at this address");
+    if (view.id !== String(id)) throw new Error(peerUrlTaken);
     return { kind: "responded", view };
   };
   try {

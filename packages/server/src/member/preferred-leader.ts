@@ -3,6 +3,7 @@
  * and hands over to a preferred one. While all voters have priority 0 it sends nothing and sets no timer.
  */
 
+import type { PreferenceView } from "@etcd-ts/api/internal";
 import { formatDuration } from "@etcd-ts/cli/go-values";
 import type { Status } from "@etcd-ts/raft";
 import type { Membership } from "@etcd-ts/store";
@@ -80,6 +81,8 @@ class Observations {
   readonly reports = new Map<bigint, RoundReport>();
   readonly healthySince = new Map<bigint, number>();
   readonly loggedReasons = new Map<bigint, string>();
+  /** Why the last round did not hand over, by decimal id. */
+  reasons: Record<string, string> = {};
   lastRound = { atMs: Number.NEGATIVE_INFINITY, commitIndex: 0 };
   isInRound = false;
 
@@ -101,6 +104,13 @@ export class PreferredLeader {
 
   constructor(ports: PreferredLeaderPorts) {
     this.#ports = ports;
+  }
+
+  /** This member's part of the cluster report. */
+  get view(): PreferenceView {
+    const { priority, clock } = this.#ports;
+    const isHeld = this.#pauses.remainingMs(everyMember, clock.now()) > 0;
+    return { priority, isHeld, reasons: this.#seen?.reasons ?? {} };
   }
 
   /** To be called at each tick. */
@@ -198,6 +208,7 @@ export class PreferredLeader {
     const nowMs = clock.now();
     const voters = this.#voters(this.#otherVoterIds());
     const heldMs = this.#pauses.remainingMs(everyMember, nowMs);
+    seen.reasons = {};
     let best: Voter | undefined;
     for (const voter of voters.filter((each) => each.priority > priority)) {
       const obstacle = obstacleOf(voter, voters);
@@ -244,8 +255,9 @@ export class PreferredLeader {
     });
   }
 
-  /** Logs a reason when it differs from the last one for that voter. */
+  /** Records a reason, and logs it when it differs from the last one for that voter. */
   #explain(seen: Observations, { id, priority }: Voter, reason: string, remainingMs: number): void {
+    seen.reasons[String(id)] = reason;
     if (seen.loggedReasons.get(id) === reason) return;
     seen.loggedReasons.set(id, reason);
     this.#ports.logger.log("info", "not handing leadership to a member with a higher priority", {

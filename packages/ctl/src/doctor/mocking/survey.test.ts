@@ -42,3 +42,22 @@ test("a severe finding ends that wait at once", async () => {
   const views = [waiting, { leader: "0" }, { leader: "0" }, {}];
   expect(await reportedView(() => views.shift())).toMatchObject({ leader: "0" });
 });
+
+test.each([
+  ["1", ["voter", "replica"]],
+  ["1", ["replica"]],
+  ["7", ["voter", "replica"]],
+  ["7", ["replica"]],
+])("the member list is that of the restored voter %s, given %j", async (id, endpoints) => {
+  const listed = (id, name) => ({ id, name, peerUrls: [], clientUrls: [name], isLearner: name === "replica" });
+  const probes = {
+    voter: { view: { id, leader: id, connected: [], appliedIndex: 5 }, members: [listed(id, "voter")] },
+    replica: {
+      view: { id: "2", leader: "0", connected: [], appliedIndex: 90 },
+      members: [listed("1", "voter"), listed("2", "replica")],
+    },
+  };
+  probeEndpoint.mockImplementation(async (endpoint) => ({ endpoint, ...probes[endpoint] }));
+  const { state } = await surveyCluster({ endpoints }, () => {});
+  expect(state).toMatchObject({ members: [{ id }], outsiders: [{ name: "replica", isLearner: true }] });
+});

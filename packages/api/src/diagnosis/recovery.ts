@@ -1,0 +1,147 @@
+/** The steps for a cluster without a quorum: bring the voters back, or begin again from the member with the most writes. */
+
+import { type ClusterState, nameAndUrlOf, nameOf, type ReportedMember } from "./cluster-state.js";
+import { mayDiverge, peerUrlTaken } from "./histories.js";
+import { shellWord } from "./shell.js";
+import { checks, etcdctlAt, memberUrl, type RemedyContext, type Step, variable } from "./steps.js";
+import { hasAutoMembership, isUp } from "./topology.js";
+import { isWaiting } from "./waiting.js";
+import type { DiagnosisWords } from "./words.js";
+
+/** Its value is the member's commit index. Unlike the status, it can be read without signing in. */
+const commitIndexMetric = "etcd_server_proposals_committed_total";
+const snapshot = "replica.db";
+
+/** `needed` is the number of voters that the quorum lacks. */
+export function quorumSteps(context: RemedyContext, needed: number): readonly Step[] {
+  const { state, words } = context;
+  const down = state.members.filter((member) => !member.isLearner && !isUp(state, member));
+  return [{ text: restartAdvice(words, down, needed), commands: checks(context, down) }, ...recoverySteps(context)];
+}
+
+function recoverySteps(context: RemedyContext): readonly Step[] {
+  const { state, words } = context;
+  const candidates = candidatesIn(state);
+  const [best] = candidates;
+  if (best === undefined) return [];
+  const taken = state.members.filter(({ probe }) => probe.error === peerUrlTaken);
+  const isDoubtful = (one: ReportedMember): boolean =>
+    !state.members.includes(one) || candidates.some((other) => mayDiverge(one, other));
+  if (taken.length > 0 || candidates.some(isDoubtful)) {
+    const shown = candidates.map((each) => words.candidate(nameAndUrlOf(each), positionOf(each, words)));
+    const texts = [
+      ...(taken.length > 0 ? [words.checkTakenUrls(namesOf(taken))] : []),
+      words.chooseCandidate(shown.join("; ")),
+    ];
+    return texts.map((text) => ({ text, commands: [] }));
+  }
+  const silent = state.members.filter(
+    (member) => member.isLearner && member.probe.kind !== "unstarted" && !isUp(state, member) && !isWaiting(member),
+  );
+  // A chosen voter is left out, because the forced start uses its files.
+  const kept = state.members.filter((member) => member.isLearner || (member !== best && isUp(state, member)));
+  const rejoin = best.isLearner ? [] : [words.rejoinVoters({ isAutomatic: hasAutoMembership(state) })];
+  const last = [
+    ...(kept.length > 0 ? [words.keepFiles(namesOf(kept))] : []),
+    ...rejoin,
+    ...(state.members.some(({ isLearner }) => isLearner) ? [words.steps.rejoinLearners] : []),
+    words.steps.moveFilesAside,
+  ];
+  return [
+    ...(silent.length > 0 ? [{ text: words.startLearners(namesOf(silent)), commands: [] }] : []),
+    ...comparisonSteps(context, best),
+    ...(best.isLearner ? restoreSteps(context, best) : [forcedStartStep(context, best)]),
+    { text: last.join(" "), commands: [] },
+  ];
+}
+
+/** The intact processes, with the highest commit index first. Of equals a voter comes first, because it needs no restore. */
+function candidatesIn({ members, outsiders = [], alarms }: ClusterState): readonly ReportedMember[] {
+  const committed = ({ probe }: ReportedMember): number => probe.view?.committedIndex ?? 0;
+  return [...members, ...outsiders]
+    .filter(({ probe: { view } }) => view !== undefined && !view.isQuarantined)
+    .filter(({ id }) => !alarms.some(({ kind, memberId }) => kind === "CORRUPT" && memberId === id))
+    .sort((a, b) => committed(b) - committed(a) || Number(a.isLearner) - Number(b.isLearner));
+}
+
+function forcedStartStep({ words, commandLineOf }: RemedyContext, voter: ReportedMember): Step {
+  const known = commandLineOf?.(voter);
+  const name = voter.name === "" ? variable("NAME") : shellWord(voter.name);
+  const flags = known?.flags.map(shellWord).join(" ") ?? `--name=${name} --data-dir=${variable("DATA_DIR")}`;
+  const copies =
+    known === undefined
+      ? [`${variable("DATA_DIR")} "\${DATA_DIR%/}.backup"`]
+      : [known.dataDir, ...(known.walDir ? [known.walDir] : [])].map(
+          (path) => `${shellWord(path)} ${shellWord(`${path.replace(/\/+$/, "")}.backup`)}`,
+        );
+  const text = [
+    words.forceNewCluster(nameOf(voter), positionOf(voter, words)),
+    known === undefined ? words.steps.addUsualFlags : words.steps.useUsualEnvironment,
+    ...(known?.walDir ? [] : [words.steps.copyLog]),
+  ].join(" ");
+  // Under systemd the data directory is a symbolic link, and without -H only the link would be copied.
+  return { text, commands: [...copies.map((paths) => `cp -a -H ${paths}`), `etcd --force-new-cluster ${flags}`] };
+}
+
+/** A learner refuses `--force-new-cluster`. */
+function restoreSteps(context: RemedyContext, learner: ReportedMember): readonly Step[] {
+  const { words } = context;
+  const { text, commands } = snapshotStep(context, learner);
+  const restore = [
+    `etcdutl snapshot restore ${snapshot} --bump-revision=1000000000 --mark-compacted`,
+    `--name=${variable("NAME")} --data-dir=${variable("DATA_DIR")} --initial-advertise-peer-urls=${variable("PEER_URLS")}`,
+    `--initial-cluster=${variable("INITIAL_CLUSTER")} --initial-cluster-token=${variable("NEW_TOKEN")}`,
+  ];
+  return [
+    { text: `${words.recoverFromLearner(nameAndUrlOf(learner), positionOf(learner, words))} ${text}`, commands },
+    { text: words.steps.restoreVoters, commands: [restore.join(" ")] },
+  ];
+}
+
+function snapshotStep(context: RemedyContext, learner: ReportedMember): Step {
+  const { steps } = context.words;
+  const { replica, build, lastLeader, appliedIndex, committedIndex } = learner.probe.view ?? {};
+  const [url] = learner.clientUrls;
+  // A replica serves only if it has had a leader since its start, and nobody can sign in without a quorum.
+  const serves =
+    replica !== undefined && replica.shortage === undefined && lastLeader !== "0" && !context.isAuthEnabled;
+  if (serves && url !== undefined && appliedIndex === committedIndex) {
+    return { text: steps.saveRunning, commands: [`${etcdctlAt(context, shellWord(url))} snapshot save ${snapshot}`] };
+  }
+  const { dataDir, walDir } = context.commandLineOf?.(learner) ?? {};
+  // Salvage cannot read a directory of Go etcd.
+  const tool = replica === undefined && build === undefined ? "snapshot save" : "salvage";
+  const command = `etcdutl ${tool} ${snapshot} --data-dir=${dataDir ? shellWord(dataDir) : variable("DATA_DIR")}`;
+  return walDir
+    ? { text: steps.saveStopped, commands: [`${command} --wal-dir=${shellWord(walDir)}`] }
+    : { text: `${steps.saveStopped} ${steps.addLogFlag}`, commands: [command] };
+}
+
+/** Only members that may still have their data can bring the quorum back. */
+function restartAdvice(words: DiagnosisWords, down: readonly ReportedMember[], needed: number): string {
+  const waiting = down.filter(isWaiting).map(nameOf);
+  const others = down.filter((member) => !isWaiting(member)).map(nameOf);
+  const restart = words.restoreQuorum(needed, others.join(", "));
+  if (waiting.length === 0) return restart;
+  return `${words.restartIsUseless(waiting.join(", "))} ${others.length >= needed ? restart : words.quorumNeedsData}`;
+}
+
+/** A running member that gave no view, such as a Go member, may have committed more than the survivor. */
+function comparisonSteps({ state, words, tools }: RemedyContext, survivor: ReportedMember): readonly Step[] {
+  const unknown = state.members.filter((member) => member.probe.view === undefined && isUp(state, member));
+  if (unknown.length === 0) return [];
+  const commands = [survivor, ...unknown].map(({ clientUrls: [url] }) => {
+    const metrics = url === undefined ? `"${memberUrl}/metrics"` : shellWord(`${url}/metrics`);
+    return `${tools?.curl ?? "curl"} --silent --show-error --max-time 5 --url ${metrics} | grep '^${commitIndexMetric}'`;
+  });
+  const text = words.compareCommits(unknown.map(nameOf).join(", "), nameOf(survivor));
+  return [{ text, commands: [...new Set(commands)] }];
+}
+
+function positionOf({ probe: { view } }: ReportedMember, words: DiagnosisWords): string {
+  return words.logPosition(view?.committedIndex ?? 0, view?.revision);
+}
+
+function namesOf(members: readonly ReportedMember[]): string {
+  return members.map(nameOf).join(", ");
+}
