@@ -111,7 +111,8 @@ export const diagnosisWords = {
     addUsualFlags:
       "Run the commands on its host, with DATA_DIR set and its usual flags added. If its settings are variables, add ETCD_FORCE_NEW_CLUSTER=true to them instead.",
     copyLog: "If it has a --wal-dir, copy that directory too, and keep the setting.",
-    saveRunning: "Keep it running, and save the snapshot:",
+    saveRunning:
+      "Keep it running, and save the snapshot. If that needs a password, read its data directory instead (docs/operations/zones.md).",
     saveStopped: "Stop it, and make the snapshot from its data directory, on its host.",
     addLogFlag: "If it has a --wal-dir, add that flag.",
     restoreVoters:

@@ -312,7 +312,7 @@ export const healthWords = {
     addUsualFlags:
       "请在其主机上设置 DATA_DIR，并加上平时使用的参数执行命令。如果它通过环境变量配置，请改为添加 ETCD_FORCE_NEW_CLUSTER=true。",
     copyLog: "如果它有 --wal-dir，请一并复制该目录，并保留该设置。",
-    saveRunning: "请保持它运行，并保存快照：",
+    saveRunning: "请保持它运行，并保存快照。如果需要密码，请改为读取其数据目录（docs/operations/zones.md）。",
     saveStopped: "请停止它，并在其主机上从数据目录生成快照。",
     addLogFlag: "如果它有 --wal-dir，请加上该参数。",
     restoreVoters:
