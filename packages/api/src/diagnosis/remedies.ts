@@ -65,17 +65,8 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
       return reclaimSteps(context);
     case "disputed":
       return disputeSteps(context);
-    case "corrupt": {
-      const member = state.members.find(({ id }) => id === finding.memberId);
-      const voter = onlyVoterOf(state);
-      if (voter !== undefined && (voter === member || state.members.length === 1))
-        return [...leftoverAlarmSteps(context, voter), ...damageSteps(context, voter, undefined)];
-      return [
-        { text: steps.compareHashes, commands: [run("endpoint hashkv --write-out=table")] },
-        ...replacementSteps(context, steps.replaceCorrupt, member),
-        { text: steps.disarm, commands: [etcdctl(context, "alarm disarm", member)] },
-      ];
-    }
+    case "corrupt":
+      return corruptSteps(context, finding.memberId);
     case "quarantined":
       return damageSteps(context, finding.member, finding.member.probe.view?.repair);
     case "unreachable":
@@ -109,6 +100,19 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
     default:
       return [];
   }
+}
+
+function corruptSteps(context: RemedyContext, memberId: string): readonly Step[] {
+  const { state, words } = context;
+  const member = state.members.find(({ id }) => id === memberId);
+  const voter = onlyVoterOf(state);
+  if (voter !== undefined && (voter === member || state.members.length === 1))
+    return [...leftoverAlarmSteps(context, voter), ...damageSteps(context, voter, undefined)];
+  return [
+    { text: words.steps.compareHashes, commands: [etcdctl(context, "endpoint hashkv --write-out=table")] },
+    ...replacementSteps(context, words.steps.replaceCorrupt, member),
+    { text: words.steps.disarm, commands: [etcdctl(context, "alarm disarm", member)] },
+  ];
 }
 
 function linkStep(words: DiagnosisWords, { member, peer }: Extract<Finding, { kind: "disconnected" }>): Step {

@@ -12,14 +12,8 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
   switch (finding.kind) {
     case "noMember":
       return words.foundNoMember;
-    case "twoClusters": {
-      const { sign, rival } = finding;
-      if (sign === "other-cluster") return words.foundOtherCluster(name, formatId(rival.clusterId));
-      if (sign === "held") return words.foundCopyHeld(nameOfId(state, rival.memberId));
-      return sign === "duplicate"
-        ? words.foundDuplicate(name)
-        : words.foundSplit(name, nameOfId(state, rival.memberId));
-    }
+    case "twoClusters":
+      return twoClusters(finding, state, words);
     case "copyHeld":
       return words.foundCopyHeld(name);
     case "joinMismatch": {
@@ -77,6 +71,18 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
     case "stalled":
       return words.foundStalled(formatMoment(finding.seconds));
   }
+}
+
+function twoClusters(
+  finding: Extract<Finding, { kind: "twoClusters" }>,
+  state: ClusterState,
+  words: DiagnosisWords,
+): string {
+  const { sign, rival } = finding;
+  const name = nameOf(finding.member);
+  if (sign === "other-cluster") return words.foundOtherCluster(name, formatId(rival.clusterId));
+  if (sign === "held") return words.foundCopyHeld(nameOfId(state, rival.memberId));
+  return sign === "duplicate" ? words.foundDuplicate(name) : words.foundSplit(name, nameOfId(state, rival.memberId));
 }
 
 function lastLeader(state: ClusterState, words: DiagnosisWords): string {
