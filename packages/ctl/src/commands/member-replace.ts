@@ -148,9 +148,8 @@ class Replacement {
     const shown = hexId(added.id);
     const settings = startVariables(await this.#members(), added);
     this.#io.out(`Member ${shown} is a learner. Start it with an empty data directory and\n\n${settings}\n`);
-    this.#io.out("If it has a --wal-dir, move the old log aside first.\n");
-    if (staysLearner) this.#io.out("If it is a replica, also give it --replica.\n");
     const signal = this.#io.interruption();
+    if (staysLearner) this.#io.out("If it is a replica, also give it --replica.\n");
     for (let hasStarted = false; ; ) {
       if (!hasStarted) {
         const ask = (): Promise<MemberListResponse> => client.cluster.memberList({ ...timed, linearizable: false });
