@@ -1,7 +1,7 @@
 /** A finding as a sentence. */
 
 import { groupsText } from "./backups.js";
-import { type ClusterState, nameOf } from "./cluster-state.js";
+import { type ClusterState, nameAndUrlOf, nameOf } from "./cluster-state.js";
 import { type Finding, quorumOf } from "./findings.js";
 import { formatId, formatMoment } from "./format.js";
 import { lastLeaderOf, nameOfId } from "./topology.js";
@@ -12,14 +12,8 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
   switch (finding.kind) {
     case "noMember":
       return words.foundNoMember;
-    case "twoClusters": {
-      const { sign, rival } = finding;
-      if (sign === "other-cluster") return words.foundOtherCluster(name, formatId(rival.clusterId));
-      if (sign === "held") return words.foundCopyHeld(nameOfId(state, rival.memberId));
-      return sign === "duplicate"
-        ? words.foundDuplicate(name)
-        : words.foundSplit(name, nameOfId(state, rival.memberId));
-    }
+    case "twoClusters":
+      return twoClusters(finding, state, words);
     case "copyHeld":
       return words.foundCopyHeld(name);
     case "joinMismatch": {
@@ -40,6 +34,8 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
       return words.foundNoSpace(nameOfId(state, finding.memberId));
     case "unreachable":
       return words.foundUnreachable(name);
+    case "notMember":
+      return words.foundNotMember(nameAndUrlOf(finding.member));
     case "waiting":
       return words.foundWaiting(name);
     case "quarantined":
@@ -75,6 +71,18 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
     case "stalled":
       return words.foundStalled(formatMoment(finding.seconds));
   }
+}
+
+function twoClusters(
+  finding: Extract<Finding, { kind: "twoClusters" }>,
+  state: ClusterState,
+  words: DiagnosisWords,
+): string {
+  const { sign, rival } = finding;
+  const name = nameOf(finding.member);
+  if (sign === "other-cluster") return words.foundOtherCluster(name, formatId(rival.clusterId));
+  if (sign === "held") return words.foundCopyHeld(nameOfId(state, rival.memberId));
+  return sign === "duplicate" ? words.foundDuplicate(name) : words.foundSplit(name, nameOfId(state, rival.memberId));
 }
 
 function lastLeader(state: ClusterState, words: DiagnosisWords): string {
