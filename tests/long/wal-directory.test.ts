@@ -55,7 +55,10 @@ test.each([
   const url = `http://127.0.0.1:${peerPort}`;
   const cluster = ["--name=a", `--initial-cluster=a=${url}`, `--initial-advertise-peer-urls=${url}`];
   const restore = () => snapshot("restore", `${root}/saved.db`, `--data-dir=${root}/restored`, ...cluster);
-  expect(restore()).toEqual({ status: 1, output: expect.stringMatching(/wal-dir ".*" exists$/m) });
+  expect(restore()).toEqual({
+    status: 1,
+    output: expect.stringMatching(/wal-dir ".*" exists and has a write-ahead log.*move the files/),
+  });
   for (const name of readdirSync(`${root}/device`)) if (name.endsWith(".wal")) rmSync(`${root}/device/${name}`);
   writeFileSync(`${root}/device/README`, "another program's");
   expect(restore()).toMatchObject({ status: 0 });

@@ -4,9 +4,11 @@
  */
 
 import { assert } from "@etcd-ts/api";
-import { heldAtStart } from "@etcd-ts/api/internal";
+import { heldAtStart, waitingToJoin } from "@etcd-ts/api/internal";
 import { OtherLogError } from "../bootstrap/matching-snapshot-record.js";
+import { refuseMisplacedLog } from "../bootstrap/misplaced-log.js";
 import type { Admission } from "../bootstrap/open-log.js";
+import { findOrphanedLog, restoreObstacle } from "../bootstrap/orphaned-log.js";
 import { BootstrapError, LostRecordsError } from "../config/bootstrap-error.js";
 import type { JoinConfig, MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
@@ -15,6 +17,7 @@ import { hexId } from "../peers/identity.js";
 import { rejoinOrUnmount } from "../storage/recovery-advice.js";
 import { WalError } from "../storage/wal/errors.js";
 import { makeLogDirectory } from "../storage/wal/first-segment.js";
+import { founderUrls } from "./addresses.js";
 import { Callers } from "./callers.js";
 import { clusterNameOf } from "./cluster-name.js";
 import { ClusterSize } from "./cluster-size.js";
@@ -30,7 +33,7 @@ import { hasMoved } from "./member-move.js";
 import { type Founding, idOf, type Status, type StatusRequest, tableOf } from "./messages.js";
 import { Newcomer, type NewcomerOptions } from "./newcomer.js";
 import { claimOf, ownIdentity } from "./own-identity.js";
-import { type JoinParts, longListenMs, type RunningMember } from "./parts.js";
+import { type JoinParts, longListenMs, type RunningMember, sleep } from "./parts.js";
 import { SharedPeerPort } from "./shared-peer-port.js";
 import { checkAtStart } from "./start-check.js";
 import { StepLog } from "./step-log.js";
@@ -52,6 +55,7 @@ export interface OpenPorts<Opened> {
 const timeoutMsMin = 5000;
 const intervalMsMax = 1000;
 const intervalMsMin = 50;
+const reminderMs = 30_000;
 
 export class AutoMembership {
   readonly #parts: JoinParts;
@@ -62,6 +66,8 @@ export class AutoMembership {
   #isForcing = false;
   /** A member that has been opened, while its identity is checked. */
   #checking: { readonly opened: RunningMember; heldFor: string | undefined } | undefined;
+  /** Why the process can neither restore nor use the log in its `--wal-dir`. */
+  #restoreObstacle: string | undefined;
   #duties: MemberDuties | undefined;
 
   private constructor(parts: JoinParts) {
@@ -71,6 +77,8 @@ export class AutoMembership {
       observe: ({ headers }) => parts.callers.noteSender(headers),
       refuse: ({ headers }) => {
         parts.callers.noteDial(headers);
+        if (this.#restoreObstacle !== undefined)
+          return `${waitingToJoin} (its --wal-dir has an old log, so it does not restore)`;
         const heldFor = this.#checking?.heldFor;
         return (
           this.#newcomer?.description ?? (heldFor === undefined ? "it is starting" : `${heldAtStart} (${heldFor})`)
@@ -143,6 +151,7 @@ export class AutoMembership {
 
   async #openUnderLock<Opened extends RunningMember>(ports: OpenPorts<Opened>): Promise<Checked<Opened>> {
     const { env, config, history } = this.#parts;
+    await this.#waitOnOrphanedLog(ports);
     await history.load();
     const record = await readRecord(env.disk, config.dataDir);
     const files = await memberFiles(env.disk, config);
@@ -162,7 +171,12 @@ export class AutoMembership {
     if (files === "leftovers") {
       // The old id is given up only if a new log can be made. Behind a dangling link, the old log may well be intact.
       if (config.walDir !== undefined) await makeLogDirectory(env.disk, config.walDir);
-      return this.#enterAgain(ports, "its write-ahead log is missing");
+      await refuseMisplacedLog(env, config);
+      const directory = config.walDir ?? `${config.dataDir}/member/wal`;
+      return this.#enterAgain(
+        ports,
+        `its write-ahead log is missing from ${directory}; if it is elsewhere, correct --wal-dir`,
+      );
     }
     if (record?.kind === "removed" && record.finding !== undefined && !keepsFiles) {
       return this.#enterAgain(ports, record.finding, record);
@@ -187,6 +201,25 @@ export class AutoMembership {
       // Whatever was recorded against the member has not held up. If nobody confirms a removal, the others may need this vote.
       if (record !== undefined && decision === undefined) await removeRecord(env.disk, config.dataDir);
     });
+  }
+
+  /** With `--restore-from`, a log without a data directory is used only once its cluster runs, however long that takes. */
+  async #waitOnOrphanedLog(ports: Pick<OpenPorts<unknown>, "listenUrls">): Promise<void> {
+    const { env, config, join, size, callers, intervalMs } = this.#parts;
+    const log = await findOrphanedLog(env, config);
+    if (log === undefined || !config.restoreFrom) return;
+    await this.#listen(ports);
+    for (let remindAt = 0; ; await sleep(env.clock, intervalMs)) {
+      const reason = await restoreObstacle(env, config, log, [
+        ...founderUrls(join.target, size.value),
+        ...callers.urls,
+      ]);
+      this.#restoreObstacle = reason;
+      if (reason === undefined) return;
+      if (env.clock.now() < remindAt) continue;
+      remindAt = env.clock.now() + reminderMs;
+      env.logger.log("error", "automatic membership: this member waits, and sends no Raft message", { reason });
+    }
   }
 
   /** Checks the member's identity. If it may run, this calls `beforeStart`. If it is obsolete, it joins under a new id. */

@@ -123,7 +123,7 @@ export function judgeIdentity(facts: IdentityFacts): Verdict {
 }
 
 const otherClusterSteps =
-  "if DNS is wrong, correct it; to join that one, move the data directory aside, and to keep these files, stop that cluster";
+  "if DNS is wrong, correct it; to join that one, move the data directory aside (with the files in any --wal-dir), and to keep these files, stop that cluster";
 
 function contradictedBy(own: OwnIdentity, { id, url }: NonNullable<IdentityFacts["otherLeader"]>): Finding {
   const leader = `member ${hexId(id)}${url === undefined ? "" : ` at ${shownUrl(url)}`}`;
@@ -151,7 +151,7 @@ function duplicateOf({ isSoleVoter, place }: IdentityFacts, twin: Witness): Find
   const caution = isSoleVoter
     ? "; they may hold writes that it lacks: to keep these files, stop that process and start this one once with --unsafe-rejoin"
     : "";
-  const reason = `its files are a copy of those of ${nameOf(twin)}${caution}; to join as a new member, move the data directory aside and give it a peer URL of its own`;
+  const reason = `its files are a copy of those of ${nameOf(twin)}${caution}; to join as a new member, move the data directory aside (with the files in any --wal-dir) and give it a peer URL of its own`;
   return { kind: "duplicate", reason, ...place };
 }
 
@@ -159,7 +159,7 @@ function elsewhere({ own, place }: IdentityFacts): Finding {
   const reason =
     `its files are those of member ${hexId(own.id)} at ${place.urls.map(shownUrl).join()}, which does not lead to this process; if the member has moved, ` +
     `run "etcdctl member update ${hexId(own.id)} --peer-urls=${own.advertisedUrls.map(shownUrl).join()}" or, without a quorum, start all members once ` +
-    "with --unsafe-rejoin and their current peer URLs in --join; if the files are a copy, move the data directory aside";
+    "with --unsafe-rejoin and their current peer URLs in --join; if the files are a copy, move the data directory aside (with the files in any --wal-dir)";
   return { kind: "elsewhere", reason };
 }
 

@@ -1,12 +1,10 @@
 /** What a data directory holds, and moving a former member's files out of the way. */
 
 import { decodeMetadata } from "@etcd-ts/api/etcdserverpb";
+import { loggedMetadata } from "../bootstrap/log-owner.js";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
-import { type Disk, DiskError, type Env } from "../env.js";
-import { WalError } from "../storage/wal/errors.js";
-import { listSegments, readSegment } from "../storage/wal/log-reader.js";
-import { RecordType } from "../storage/wal/record.js";
+import type { Disk, Env } from "../env.js";
 import { Wal } from "../storage/wal/wal.js";
 
 type Directories = Pick<MemberConfig, "dataDir" | "walDir">;
@@ -22,24 +20,11 @@ export async function memberFiles(disk: Disk, { dataDir, walDir }: Directories):
 
 /** The cluster id in the header of the log, for a member that is not open. It is undefined if that cannot be read. */
 export async function loggedClusterId(
-  { disk, digest }: Pick<Env, "digest" | "disk">,
+  env: Pick<Env, "digest" | "disk">,
   { dataDir, walDir }: Directories,
 ): Promise<bigint | undefined> {
-  const directory = walDir ?? `${dataDir}/member/wal`;
-  const segment = (await listSegments(disk, directory)).at(-1);
-  if (segment === undefined) return undefined;
-  let clusterId: bigint | undefined;
-  await readSegment(disk, digest, directory, segment, {
-    crc: 0,
-    isLast: true,
-    visit: ({ type, data }) => {
-      if (type === RecordType.metadata && data !== undefined) clusterId = decodeMetadata(data).clusterId;
-      return undefined;
-    },
-  }).catch((error: unknown) => {
-    if (!(error instanceof WalError || (error instanceof DiskError && error.code === "EIO"))) throw error;
-  });
-  return clusterId;
+  const metadata = await loggedMetadata(env, walDir ?? `${dataDir}/member/wal`);
+  return metadata && decodeMetadata(metadata).clusterId;
 }
 
 /**

@@ -26,7 +26,7 @@ import { withOwner } from "../storage/backend/owner.js";
 import type { CheckpointLimits } from "../storage/checkpoint/checkpointer.js";
 import { isDamage } from "../storage/checksums/damage.js";
 import { DiskSpace } from "../storage/disk-space.js";
-import { replaceOrForce, withAdvice } from "../storage/recovery-advice.js";
+import { addLearnerAgain, replaceOrForce, withAdvice } from "../storage/recovery-advice.js";
 import { Defragmentation } from "../storage/snapshot/defragmentation.js";
 import { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
 import { RepairFiles } from "../storage/snapshot/repair-files.js";
@@ -169,6 +169,7 @@ async function openUnderLock(
       config.join !== undefined ||
       state.membership.member(log.memberId)?.isLearner === false ||
       member?.quarantine.isWithoutDatabase === true,
+    advice: () => lostLogAdvice(config, opened),
     failed: options.failed,
   });
   const checkpoints = { env, memberDirectory, owner: log.wal.metadata, loaded: opened.checkpoint };
@@ -229,7 +230,7 @@ function recordingLoss(
   env: Env,
   { memberDirectory, walDirectory }: MemberDirectories,
   wal: OpenedLog["wal"],
-  ports: { needsNewId(): boolean; failed(error: Error): void },
+  ports: { needsNewId(): boolean; advice(): string; failed(error: Error): void },
 ): (error: Error) => void {
   let truncationRecorded: Promise<void> | undefined;
   return (error) => {
@@ -238,11 +239,18 @@ function recordingLoss(
       truncationRecorded ??= recordLogEnd(env, memberDirectory, { ...wal.syncedEnd, metadata: wal.metadata });
       return void truncationRecorded.then(() => ports.failed(error));
     }
-    if (!(error instanceof LogLostError && ports.needsNewId())) return ports.failed(error);
-    void recordLoss(env, memberDirectory, error.message).then(() =>
-      ports.failed(new LogLostError(withAdvice(`${error.message} Its directory is ${walDirectory}`, replaceOrForce))),
-    );
+    if (!(error instanceof LogLostError)) return ports.failed(error);
+    const explained = new LogLostError(withAdvice(`${error.message} Its directory is ${walDirectory}`, ports.advice()));
+    if (!ports.needsNewId()) return ports.failed(explained);
+    void recordLoss(env, memberDirectory, error.message).then(() => ports.failed(explained));
   };
+}
+
+function lostLogAdvice(config: MemberConfig, { state, log }: OpenedStorage): string {
+  // An empty member knows itself only from the list that it has fetched, and not even that after a restart.
+  const self = state.membership.member(log.memberId) ?? log.members.find(({ id }) => id === log.memberId);
+  const isLearner = self?.isLearner ?? config.replica;
+  return isLearner && config.join === undefined ? addLearnerAgain(log.memberId.toString(16), config) : replaceOrForce;
 }
 
 function storageSettings(plan: MemoryPlan, options: BootstrapOptions): Pick<StorageOptions, "log" | "recordRing"> {

@@ -15,14 +15,20 @@ export function databaseFacts(
   membership: Membership,
 ): DatabaseFacts {
   const applied = readApplied(backend);
-  if (applied.index === 0) {
+  let isRestored = false;
+  // The first leader has term 2, so no entry before it writes a key. Go etcd before 3.5 stores no term.
+  if (applied.index === 0 || applied.term === 1) {
     database.scan(tableNames.indexOf("key"), emptyBytes, undefined, () => {
-      throw new BootstrapError(withAdvice(`${description} is incomplete: it has keys, but no applied index`));
+      if (applied.index === 0)
+        throw new BootstrapError(withAdvice(`${description} is incomplete: it has keys, but no applied index`));
+      isRestored = true;
+      return false;
     });
   }
   return {
     description,
     applied,
+    isRestored,
     owner: readOwner(database),
     knowsMember: (id) => membership.isRemoved(id) || membership.members().some((member) => member.id === id),
   };

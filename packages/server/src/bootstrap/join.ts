@@ -14,6 +14,7 @@ import { difference, isSameText } from "../config/peer-urls.js";
 import type { Env } from "../env.js";
 import { hexId, parseHexId } from "../peers/identity.js";
 import { parseMembers } from "../peers/member-list.js";
+import { replaceOrRestore, withAdvice } from "../storage/recovery-advice.js";
 import { serverVersion } from "../version.js";
 
 /** The cluster as one of its members described it. */
@@ -25,6 +26,7 @@ export interface ExistingCluster {
 const timeoutMs = 10_000;
 /** Source: etcd config.go BootstrapTimeoutEffective. */
 const bootstrapTimeoutMs = 1000;
+const surveyTimeoutMs = 2000;
 const responseBytesMax = 16 * 1024 * 1024;
 
 /** Tries the URLs in order, and uses the first response. Undefined if none responds. */
@@ -48,6 +50,13 @@ export async function fetchCluster(
   return undefined;
 }
 
+/** Asks all URLs at once, and returns the responses that arrive in time. */
+export async function fetchClusters(env: Env, urls: readonly string[]): Promise<readonly ExistingCluster[]> {
+  const options = { timeoutMs: surveyTimeoutMs, logsFailures: false };
+  const responses = await Promise.all(urls.map((url) => fetchCluster(env, [url], options)));
+  return responses.filter((cluster) => cluster !== undefined);
+}
+
 /** The peer URLs of the other members, sorted. */
 function otherUrls(cluster: InitialCluster, name: string): readonly string[] {
   return [...cluster]
@@ -65,7 +74,12 @@ export async function checkNotBootstrapped(env: Env, self: Member, cluster: Init
   const existing = await fetchCluster(env, otherUrls(cluster, self.name), options);
   const known = existing?.members.find(({ id }) => id === self.id);
   if (known === undefined || known.clientUrls.length === 0) return;
-  throw new BootstrapError(`member ${hexId(self.id)} has already been bootstrapped`);
+  throw new BootstrapError(
+    withAdvice(
+      `member ${hexId(self.id)} has already been bootstrapped, but has no data here`,
+      `check --data-dir and --wal-dir; ${replaceOrRestore}`,
+    ),
+  );
 }
 
 /**

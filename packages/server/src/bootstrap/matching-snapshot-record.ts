@@ -31,6 +31,8 @@ export interface DatabaseFacts {
   readonly description: string;
   /** The last entry applied; 0 when there is none, and a term of 0 when it is not stored. */
   readonly applied: { readonly index: number; readonly term: number };
+  /** Its keys come from a restore, and no entry was applied since. */
+  readonly isRestored?: boolean;
   /** The metadata of its log; undefined in a database of Go etcd or of an earlier release. */
   readonly owner: Uint8Array | undefined;
   /** Whether the id is that of a member, or of a removed one. */
@@ -143,6 +145,8 @@ async function earlierRecord(
 /** Looks for signs of another history that do not depend on the database's owner record. */
 function describeOtherHistory(database: DatabaseFacts, mark: SnapshotMark, log: LogContents): string | undefined {
   const { index, term } = database.applied;
+  if (database.isRestored && mark.index === 0)
+    return "the database was restored, and the log is not the one that the restore wrote";
   const applied = log.entries.slice(0, index - mark.index);
   const logTerm = applied.at(-1)?.term;
   if (term !== 0 && logTerm !== undefined && logTerm !== term) {

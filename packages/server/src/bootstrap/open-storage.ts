@@ -18,6 +18,7 @@ import { explainWalError } from "../storage/recovery-advice.js";
 import { finishSwitch } from "../storage/snapshot/finish-switch.js";
 import { databaseFacts } from "./database-facts.js";
 import { findDatabase, type MemberDirectories } from "./find-database.js";
+import { refuseMisplacedLog } from "./misplaced-log.js";
 import { type LogOptions, type OpenedLog, openLog } from "./open-log.js";
 import { retireOtherDatabases } from "./other-databases.js";
 import { type RestoreParts, refuseNewerData, restoreState } from "./restore-state.js";
@@ -71,6 +72,7 @@ async function open(
     const { membership } = state;
     refuseNewerData(live.backend, membership);
     const facts = databaseFacts(found, live.backend, membership);
+    if (facts.applied.term === 1) await refuseMisplacedLog(env, config, facts.owner);
     log = await openLog(env, directories, config, { facts, membership }, options.log);
     const { metadata, lastIndex } = log.wal;
     const { owner } = facts;

@@ -12,12 +12,11 @@ import { checkedInitialCluster, newCluster } from "../config/initial-cluster.js"
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import { hexId } from "../peers/identity.js";
+import { withAdvice } from "../storage/recovery-advice.js";
 import { restoreSnapshot } from "../storage/snapshot/restore-snapshot.js";
 import { Wal } from "../storage/wal/wal.js";
-import { type ExistingCluster, fetchCluster } from "./join.js";
+import { type ExistingCluster, fetchClusters } from "./join.js";
 import { writeRestoredHistory } from "./restored-history.js";
-
-const peerTimeoutMs = 2000;
 
 /** Does nothing for a member that has data or joins a cluster. Rejects with `BootstrapError`. */
 export async function restoreFounder(env: Env, config: MemberConfig): Promise<void> {
@@ -44,21 +43,23 @@ export async function restoreFounder(env: Env, config: MemberConfig): Promise<vo
   }
 }
 
-/** Rejects when the directories are neither a member's nor empty: a normal start might found an empty cluster in them. */
+/**
+ * Rejects when there are files but no log, because a normal start might found an empty cluster in them. A log without
+ * other files has passed the checks of orphaned-log.ts.
+ */
 async function hasStarted({ disk }: Env, { dataDir, walDir }: MemberConfig): Promise<boolean> {
   const member = `${dataDir}/member`;
-  const isEmpty = (await disk.list(member)).every((name) => name === "LOCK");
-  const hasLog = await Wal.exists(disk, walDir ?? `${member}/wal`);
-  if (isEmpty !== hasLog) return hasLog;
-  const finding = hasLog
-    ? `${walDir} has a write-ahead log, but ${member} is empty`
-    : `${member} has no write-ahead log`;
-  throw new BootstrapError(`--restore-from needs a member's complete data or none: ${finding}`);
+  const walDirectory = walDir ?? `${member}/wal`;
+  if (await Wal.exists(disk, walDirectory)) return true;
+  if ((await disk.list(member)).every((name) => name === "LOCK")) return false;
+  const finding = `${member} is not empty, but ${walDirectory} has no write-ahead log`;
+  const advice = "check --wal-dir; if you want the backup, move the data directory aside";
+  throw new BootstrapError(withAdvice(`--restore-from needs a member's complete data or none: ${finding}`, advice));
 }
 
 async function restoreUnderLock(env: Env, config: MemberConfig): Promise<void> {
   const { disk, logger } = env;
-  const { name, dataDir, walDir, initialCluster } = config;
+  const { name, dataDir, initialCluster } = config;
   const founders = {
     name,
     initialCluster,
@@ -71,6 +72,7 @@ async function restoreUnderLock(env: Env, config: MemberConfig): Promise<void> {
   const staging = `${dataDir}/restoring`;
   await disk.remove(staging);
   await disk.makeDirectory(staging);
+  const walDir = stagedWalDir(config, `${staging}/data`);
   const what = config.restoreRevision || config.restoreTime ? "the chosen backup" : "the latest backup";
   logger.log("info", `restoring ${what}`);
   const options = { identityFile: config.restoreIdentityFile || undefined, scratchParent: staging };
@@ -112,11 +114,16 @@ async function restoreUnderLock(env: Env, config: MemberConfig): Promise<void> {
   }
 }
 
+/** A `--wal-dir` inside the member's directory is built with it, because a directory with files cannot be replaced. */
+function stagedWalDir({ dataDir, walDir }: MemberConfig, stagedDataDir: string): string | undefined {
+  const normal = (path: string): string => path.replace(/\/+/g, "/").replace(/^\.\//, "");
+  const [member, log] = [normal(`${dataDir}/member/`), normal(walDir ?? "")];
+  return log.startsWith(member) ? `${stagedDataDir}/member/${log.slice(member.length)}` : walDir;
+}
+
 /** What the other founders run. Rejects when this member has served one of those clusters: it has lost its data. */
 async function runningClusters(env: Env, urls: readonly string[], name: string): Promise<readonly ExistingCluster[]> {
-  const options = { timeoutMs: peerTimeoutMs, logsFailures: false };
-  const responses = await Promise.all(urls.map((url) => fetchCluster(env, [url], options)));
-  const clusters = responses.filter((cluster) => cluster !== undefined);
+  const clusters = await fetchClusters(env, urls);
   const served = clusters.find(({ members }) => members.some((m) => m.name === name && m.clientUrls.length > 0));
   if (served === undefined) return clusters;
   throw new Error(

@@ -96,7 +96,7 @@ async function runWithLogs(given: GivenConfig, options: StartOptions): Promise<E
 
 async function runMember({ world, config, access, rootPassword }: Surroundings, options: StartOptions): Promise<Etcd> {
   let close = (): Promise<void> => access.ports.close();
-  const end = new MemberEnd(world, { onFailure: options.onFailure, close: () => close() });
+  const end = new MemberEnd(world, { onFailure: options.onFailure, walDir: config.walDir, close: () => close() });
   const failed = (error: Error): void => end.failed(error);
   const env = { ...world, clock: supervisedClock(world.clock, failed) };
   if (!options.hasLoggedStart) env.logger.log("info", "starting an etcd server", startFields(config));

@@ -1,6 +1,7 @@
 /** Assembles a member as its flags say: with `--join` once it has a place in a cluster, otherwise at once. */
 
 import { AutoMembership } from "../auto-membership/auto-membership.js";
+import { checkOrphanedLog, findOrphanedLog } from "../bootstrap/orphaned-log.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import { hexId } from "../peers/identity.js";
@@ -22,6 +23,8 @@ export interface EnteredMember extends AssembledMember {
 
 export async function enterCluster(env: Env, config: MemberConfig, options: EntryOptions): Promise<EnteredMember> {
   if (config.join === undefined) {
+    const orphan = await findOrphanedLog(env, config);
+    if (orphan !== undefined) await checkOrphanedLog(env, config, orphan);
     await options.restore(config);
     return assembleMember(env, config, options);
   }

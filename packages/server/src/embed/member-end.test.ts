@@ -1,7 +1,10 @@
 import { expect, test, vi } from "vitest";
+import { LogLostError } from "../consensus/log-lost-error.js";
+import { DiskError } from "../env.js";
 import { FakeClock, settle } from "../peers/testing/fake-clock.js";
 import { FakeLogger } from "../peers/testing/fake-network.js";
 import { DatabaseDamagedError } from "../storage/checksums/damage.js";
+import { WalError } from "../storage/wal/errors.js";
 import { MemberEnd } from "./member-end.js";
 
 test("without onFailure, the first failure is logged and ends the process without a clean stop", () => {
@@ -24,4 +27,16 @@ test.each(["is written", "hangs"])("the only voter exits after damage when the r
   else written();
   await settle();
   expect(exit.mock.calls).toEqual([[1]]);
+});
+
+test.each([
+  [new DiskError("write", "0.wal", "ENOSPC"), { advice: expect.stringContaining("make room") }],
+  [new DiskError("write", "0.wal", "EIO"), { advice: expect.stringContaining("check the disk") }],
+  [new WalError("truncated", "it was truncated", "0.wal"), { advice: expect.stringContaining("troubleshooting.md") }],
+  [new LogLostError("entries are lost. To recover: add it again"), {}],
+  [new TypeError("a bug"), { stack: expect.stringContaining("member-end.test.ts") }],
+])("only a bug is logged with its stack: %s", (error, fields) => {
+  const logger = new FakeLogger();
+  new MemberEnd({ logger }, { onFailure: () => {} }).failed(error);
+  expect(logger.lines[0].fields).toEqual({ error: error.message, ...fields });
 });

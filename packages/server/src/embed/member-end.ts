@@ -1,8 +1,13 @@
 /** Handles an unrequested end of the member: a fatal failure, or its removal from the cluster. */
 
-import type { Env } from "../env.js";
+import { LogLostError } from "../consensus/log-lost-error.js";
+import { DiskError, type Env } from "../env.js";
 import type { Quarantine } from "../quarantine/quarantine.js";
+import { RepairOverdueError } from "../repair/repairer.js";
+import { DatabaseFileError } from "../storage/backend/database-file-error.js";
 import { isDamage } from "../storage/checksums/damage.js";
+import { NoRoomError } from "../storage/disk-space.js";
+import { WalError } from "../storage/wal/errors.js";
 
 type EndEnv = Pick<Env, "clock" | "logger" | "process">;
 
@@ -12,6 +17,7 @@ const recordMsMax = 2000;
 export interface MemberEndOptions {
   /** Called instead of ending the process. */
   readonly onFailure: ((error: Error) => void) | undefined;
+  readonly walDir?: string | undefined;
   /** Shuts the member down cleanly. */
   close(): Promise<void>;
 }
@@ -49,7 +55,7 @@ export class MemberEnd {
     this.#hasEnded = true;
     this.#cause = error;
     const { logger } = this.#env;
-    logger.log("fatal", "member stopped: it cannot go on safely", { error: error.message, stack: error.stack });
+    logger.log("fatal", "member stopped: it cannot go on safely", failureFields(error));
     if (this.#options.onFailure === undefined) this.#exit(error);
     else this.#options.onFailure(error);
   }
@@ -81,7 +87,28 @@ export class MemberEnd {
     const advice =
       "automatic membership: this member stops; its next start checks whether it has a place in the cluster";
     logger.log("warn", rejoins ? advice : "data-dir used by this member must be removed");
+    const { walDir } = this.#options;
+    if (!rejoins && walDir !== undefined)
+      logger.log("warn", "the files in --wal-dir must be removed with it", { "wal-dir": walDir });
     if (this.#options.onFailure !== undefined) this.#options.onFailure(error);
     else void this.#options.close().finally(() => process.exit(rejoins ? 1 : 0));
   }
+}
+
+/** A fault of the machine or of the files gets the step to take. Anything else may be a bug, and gets its stack. */
+function failureFields(error: Error): Readonly<Record<string, string | undefined>> {
+  const advice = adviceOn(error);
+  if (advice === undefined) return { error: error.message, stack: error.stack };
+  const hasAdvice = /To recover: |docs\/operations\//.test(error.message);
+  return hasAdvice ? { error: error.message } : { error: error.message, advice };
+}
+
+function adviceOn(error: Error): string | undefined {
+  if (error instanceof NoRoomError || (error instanceof DiskError && ["ENOSPC", "EDQUOT"].includes(error.code))) {
+    return "make room on the disk, and start the member again; see docs/operations/space.md";
+  }
+  if ([DiskError, WalError, DatabaseFileError, LogLostError].some((kind) => error instanceof kind)) {
+    return "check the disk and the files, and start the member again; see docs/operations/troubleshooting.md";
+  }
+  return isDamage(error) || error instanceof RepairOverdueError ? "see docs/operations/corruption.md" : undefined;
 }

@@ -248,7 +248,7 @@ export class Repairer {
       if (!installer.isPaused) return this.#watchBacklog(metrics.walWriteBytes);
       if (metrics.walWriteBytes - bytesWhenApplying <= backlogBytesMax) return this.#watchBacklog(bytesWhenApplying);
       const reason = `${backlogBytesMax} bytes of entries wait for a repair that has not finished`;
-      this.#ports.failed(new Error(`${quarantine.finding}; ${reason}; see docs/operations/corruption.md`));
+      this.#ports.failed(new RepairOverdueError(`${quarantine.finding}; ${reason}; see docs/operations/corruption.md`));
     });
   }
 
@@ -283,3 +283,6 @@ export class Repairer {
     });
   }
 }
+
+/** The member cannot keep any more entries while it waits for its repair. */
+export class RepairOverdueError extends Error {}

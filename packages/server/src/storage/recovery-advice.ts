@@ -25,6 +25,14 @@ export const replaceOrForce: string =
   `${replace}; otherwise ${restore}, or accept the loss of committed writes with --force-new-cluster or ` +
   `--unsafe-rejoin; see ${guide}`;
 
+/** The way out for a learner whose leader still counts on the entries that it has lost. `id` is hexadecimal. */
+export function addLearnerAgain(id: string, { replica }: { readonly replica?: boolean | undefined }): string {
+  return (
+    `run "etcdctl member remove ${id}" and "etcdctl member add NAME --learner --peer-urls=URL", move the data directory ` +
+    `and the files in any --wal-dir elsewhere, and start the member with the printed settings${replica ? " and --replica" : ""}`
+  );
+}
+
 /** The way out when a member with `--join` finds another log in `walDir` than the one that its database names. */
 export function rejoinOrUnmount(walDir: string): string {
   return (

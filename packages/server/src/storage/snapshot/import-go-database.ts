@@ -12,7 +12,7 @@ import { ImageFile, ImageFormatError } from "@etcd-ts/bbolt";
 import { BootstrapError } from "../../config/bootstrap-error.js";
 import type { Database } from "../../database.js";
 import type { Disk, Env } from "../../env.js";
-import { withAdvice } from "../recovery-advice.js";
+import { replaceOrRestore, withAdvice } from "../recovery-advice.js";
 import { findLatestMark, listSegments } from "../wal/log-reader.js";
 import { Wal } from "../wal/wal.js";
 import { importImage } from "./import-image.js";
@@ -48,7 +48,8 @@ export async function importGoDatabase(env: Omit<Env, "network">, directory: GoD
   const index = await importFile(env, path, database);
   if (index < markedIndex) {
     const finding = `${path} stands at index ${index}, the write-ahead log begins after index ${markedIndex}`;
-    throw new BootstrapError(withAdvice(finding));
+    const advice = `after a restore, check that it has written its log to ${walDirectory} (--wal-dir); ${replaceOrRestore}`;
+    throw new BootstrapError(withAdvice(finding, advice));
   }
   logger.log("info", "imported a database of Go etcd; member/snap is not used any more", { path, index });
   return `database file ${path}`;

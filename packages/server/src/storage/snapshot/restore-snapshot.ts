@@ -88,7 +88,9 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
     throw new BootstrapError(`data-dir ${JSON.stringify(dataDir)} not empty or could not be read`);
   }
   if (options.walDir !== undefined && (await Wal.exists(disk, options.walDir))) {
-    throw new BootstrapError(`wal-dir ${JSON.stringify(options.walDir)} exists`);
+    throw new BootstrapError(
+      `wal-dir ${JSON.stringify(options.walDir)} exists and has a write-ahead log, which a restore never overwrites; stop its member, move the files in it elsewhere, and restore again`,
+    );
   }
   const source = await openSource(env, options, cluster);
   const { bumpRevision = options.bumpRevision } = source;
@@ -97,6 +99,7 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
     await disk.makeDirectory(member);
     const directory = await nextDatabase(disk, member);
     await disk.makeDirectory(directory);
+    let hasCreatedLog = false;
     try {
       const metadata = newLogMetadata(env.random, { nodeId: cluster.self.id, clusterId: cluster.clusterId });
       const revision = await fillDatabase(
@@ -107,12 +110,15 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
         { ...options, bumpRevision },
       );
       await writeDataRecord(disk, directory, { ...unconfirmedRecord, sharesVoteWith: [restoredSource] });
-      await createLog(env, options.walDir ?? `${member}/wal`, { ...cluster, metadata });
+      const wal = await Wal.create(env, options.walDir ?? `${member}/wal`, metadata);
+      hasCreatedLog = true;
+      await fillLog(wal, cluster);
       await switchDatabase(disk, member, directory);
       return { revision, bumpRevision, backup: source.backup };
     } catch (error) {
       await disk.remove(member);
-      if (options.walDir !== undefined) await Wal.remove(disk, options.walDir);
+      // Another process may have put a log there since the check above.
+      if (hasCreatedLog && options.walDir !== undefined) await Wal.remove(disk, options.walDir);
       throw error;
     }
   } finally {
@@ -246,8 +252,8 @@ function latestRevision(database: Database): number {
   return latest;
 }
 
-async function createLog(env: RestoreEnv, directory: string, { members, metadata }: RestoredCluster): Promise<void> {
-  const wal = await Wal.create(env, directory, metadata);
+/** Closes the log. */
+async function fillLog(wal: Wal, { members }: NewCluster): Promise<void> {
   try {
     const entries = members.map((member, i): Entry => addingEntry(member, i + 1));
     const vote = members[0]?.id ?? 0n;
