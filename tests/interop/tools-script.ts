@@ -300,7 +300,6 @@ const etcdutl: Part = {
       "snapshot restore $DIRECTORY/restored/member/snap/db --data-dir $DIRECTORY/copy --skip-hash-check",
       "hashkv $DIRECTORY/copy/member/snap/db",
       "snapshot restore $DIRECTORY/saved.db --data-dir $DIRECTORY/apart --wal-dir $DIRECTORY/wal --timeout 1s",
-      "snapshot restore $DIRECTORY/saved.db --data-dir $DIRECTORY/other --wal-dir $DIRECTORY/wal",
       "snapshot restore $DIRECTORY/saved.db --data-dir $DIRECTORY/bumped --bump-revision 1000 --mark-compacted",
       "snapshot status $DIRECTORY/bumped/member/snap/db -w json",
       "hashkv $DIRECTORY/bumped/member/snap/db",
@@ -313,6 +312,9 @@ const etcdutl: Part = {
       "snapshot restore /nosuch --data-dir $DIRECTORY/d",
       "hashkv $DIRECTORY/saved.db --timeout x",
     ].map((text) => offline(text, { numbers: "ignored" })),
+    offline("snapshot restore $DIRECTORY/saved.db --data-dir $DIRECTORY/other --wal-dir $DIRECTORY/wal", {
+      differs: true,
+    }),
     ...[
       "restore",
       "restore a b",

@@ -16,13 +16,13 @@ const moveLog = (node) => renameSync(walOf(node), `${walOf(node)}.old`);
 const listOf = (nodes) => nodes.map(({ name, peer }) => `${name}=${peer}`).join();
 
 /** The backup has the value "saved", and the running cluster has "later". */
-async function backedUpCluster(mode, names) {
+async function backedUpCluster(mode, names, common = {}) {
   const cluster = new JoinNodes();
   onTestFailed(() => console.log(cluster.logs));
   onTestFinished(() => cluster.close());
   const nodes = await Promise.all([...names].map((name) => cluster.add(name)));
   const flags = mode === "--join" ? cluster.flags(nodes, nodes.length) : { "initial-cluster": listOf(nodes) };
-  const start = (node, more = {}) => node.start({ ...flags, "wal-dir": walOf(node), ...more });
+  const start = (node, more = {}) => node.start({ ...flags, ...common, "wal-dir": walOf(node), ...more });
   const ctl = (node, ...words) => cluster.etcdctl(`--endpoints=${node.client}`, "--command-timeout=60s", ...words);
   const valueAt = (node) => node.logs(ready).then(() => ctl(node, "get", "key", "--print-value-only"));
   for (const node of nodes) start(node);
@@ -36,7 +36,7 @@ async function backedUpCluster(mode, names) {
 
 /** The first line that has `text`. The member must not have served. */
 async function refusalOf(node, text) {
-  const line = () => node.log.match(new RegExp(`.*(${text}|${ready}).*\n`))?.[0];
+  const line = () => node.log.match(new RegExp(`.*(${text}|fatal|${ready}).*\n`))?.[0];
   await expect.poll(line, { timeout: 90_000 }).toBeDefined();
   expect(line()).toContain(text);
   await node.stop();
@@ -89,6 +89,11 @@ test.each([
   const own = ["--name=a", `--initial-cluster=${listOf(nodes)}`, `--initial-advertise-peer-urls=${a.peer}`];
   const restore = (...words) =>
     runTool([...ourTool("etcdutl"), "snapshot", "restore", store, `--data-dir=${a.directory}`, ...own, ...words]);
+  expect(restore(`--wal-dir=${walOf(a)}`).output).toMatch(/has a write-ahead log.*move the files/);
+  expect(restore(...more, `--wal-dir=${walOf(a)}.other`).status).toBe(0);
+  start(a);
+  expect(await refusalOf(a, "do not belong together")).toContain(walOf(a));
+  await a.mount();
   expect(restore(...more).status).toBe(0);
   start(a);
   expect(await refusalOf(a, "was restored without")).toContain(walOf(a));
@@ -123,4 +128,35 @@ test("a wiped replica is told how to come back, also when its old log is in the 
   moveLog(r);
   start(r, flags);
   expect(await valueAt(r)).toBe("later\n");
+});
+
+test.each(["10000", "2"])(
+  "emptied members never use their old logs beside a forced start (--snapshot-count=%s)",
+  async (count) => {
+    const { cluster, nodes, start, valueAt } = await backedUpCluster("--join", "abc", { "snapshot-count": count });
+    const [a, b, c] = nodes;
+    await a.stop();
+    await Promise.all([b.mount(), c.mount()]);
+    start(a, { "force-new-cluster": "true" });
+    await valueAt(a);
+    for (const node of [b, c]) start(node);
+    await cluster.settled(...nodes);
+    for (const node of [b, c]) expect(readdirSync(walOf(node))).toContain("set-aside");
+  },
+);
+
+test("--restore-from takes a --wal-dir inside the member's directory, and the tools mind a separate log", async () => {
+  const { nodes, store, start, valueAt } = await backedUpCluster("--initial-cluster", "a");
+  const [a] = nodes;
+  const [walDir, file, etcdutl] = [`${a.directory}/member/log`, `${a.directory}/member/snap/db`, ourTool("etcdutl")];
+  await a.mount();
+  start(a, { "restore-from": store, "wal-dir": walDir });
+  expect(await valueAt(a)).toBe("saved\n");
+  await a.stop();
+  expect(runTool([...etcdutl, "hashkv", file]).output).toMatch(/snapshot save FILE.*--wal-dir/);
+  expect(runTool([...etcdutl, "convert", `--data-dir=${a.directory}`, `--wal-dir=${walDir}`]).status).toBe(0);
+  const defrag = [...etcdutl, "defrag", `--data-dir=${a.directory}`];
+  // A running Go member holds this lock.
+  expect(runTool(["flock", file, ...defrag]).output).toContain("is in use by another process");
+  expect(runTool(defrag).status).toBe(0);
 });

@@ -23,6 +23,7 @@ import {
   tryLockForReading,
   withStoppedMember,
 } from "@etcd-ts/server/internal";
+import type { ToolEnv } from "./tool-env.js";
 
 /** What a member that was started with these directories would have. */
 export function directoriesOf(dataDir: string, walDir = ""): MemberConfig {
@@ -47,13 +48,13 @@ interface StartCheck {
 const lockIntervalMs = 50;
 
 export class DataDirectory {
-  readonly #env: OfflineEnv;
+  readonly #env: ToolEnv;
   readonly #path: string;
   readonly #member: string;
   /** How long to wait for another process; 0 = for ever. */
   readonly #timeoutMs: number;
 
-  constructor(env: OfflineEnv, path: string, timeoutMs: number) {
+  constructor(env: ToolEnv, path: string, timeoutMs: number) {
     this.#env = env;
     this.#path = path;
     this.#member = `${path}/member`;
@@ -94,6 +95,12 @@ export class DataDirectory {
   /** Writes what our member has to a file in etcd's format. */
   async exportImage(path: string): Promise<void> {
     await (await this.#lock({ isShared: true })).release();
+    if ((await listSegments(this.#env.disk, this.walDirectory)).length === 0) {
+      throw new Error(
+        `${this.walDirectory} has no write-ahead log. Run "etcdutl snapshot save FILE --data-dir ${this.#path}" with the ` +
+          "member's --wal-dir, or with --without-wal if the log is lost, and then name that file",
+      );
+    }
     await withStoppedMember(
       this.#env,
       { config: directoriesOf(this.#path), scratchDirectory: `${path}.tmp`, isReadOnly: true },
@@ -159,6 +166,8 @@ export class DataDirectory {
     const path = `${this.#member}/snap/db`;
     if (!(await disk.exists(path))) throw new Error(`stat ${path}: no such file or directory`);
     await checkUnused(this.#env, this.walDirectory);
+    // The log of a member with --wal-dir is not known here.
+    if (this.#env.hasFlock(path)) throw new Error(`${path} is in use by another process`);
     const passing = `${this.#member}/snap/etcdutl.tmp`;
     await disk.remove(passing);
     await disk.makeDirectory(passing);

@@ -1,8 +1,8 @@
 import { type Command, ExitCode, ExitError, type Invocation, stringFlag, textOf } from "@etcd-ts/cli";
-import type { OfflineEnv } from "@etcd-ts/server/internal";
 import { DataDirectory } from "./data-directory.js";
+import type { ToolEnv } from "./tool-env.js";
 
-export function defragCommand(env: OfflineEnv): Command<Invocation> {
+export function defragCommand(env: ToolEnv): Command<Invocation> {
   return {
     name: "defrag",
     short: "Defragments the storage of the etcd",

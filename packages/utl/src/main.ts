@@ -22,6 +22,7 @@ import { defragCommand } from "./defrag.js";
 import { dumpCommand } from "./dump.js";
 import { hashKvCommand } from "./hashkv.js";
 import { migrateCommand } from "./migrate.js";
+import { hasFlock } from "./platform/flock.js";
 import { OwnershipKeeper } from "./platform/keep-ownership.js";
 import { isInside } from "./platform/paths.js";
 import { withScratch } from "./platform/scratch.js";
@@ -35,6 +36,7 @@ const env: ToolEnv = {
   ...damagePorts,
   withScratch,
   isInside,
+  hasFlock,
 };
 const keeper = new OwnershipKeeper();
 keeper.guard(env.disk);

@@ -19,11 +19,12 @@ import {
   tableNames,
 } from "@etcd-ts/server/internal";
 import { DataDirectory } from "./data-directory.js";
+import type { ToolEnv } from "./tool-env.js";
 
 /** Minor versions of etcd 3 whose databases are known. The storage version itself came with 3.6. */
 const [oldest, firstMarked, newest] = [5, 6, 7] as const;
 
-export function migrateCommand(env: OfflineEnv): Command<Invocation> {
+export function migrateCommand(env: ToolEnv): Command<Invocation> {
   return {
     name: "migrate",
     short: "Migrates schema of etcd data dir files to make them compatible with different etcd version",

@@ -6,6 +6,8 @@ export interface ToolEnv extends ReturnType<typeof createNodeEnv>, Readonly<type
   withScratch<Result>(parents: readonly string[], use: (directory: string) => Promise<Result>): Promise<Result>;
   /** Whether `path`, which need not exist, is `directory` or lies below it, by whatever links. */
   isInside(path: string, directory: string): boolean;
+  /** Whether a process is seen to hold an exclusive flock(2) on the file. */
+  hasFlock(path: string): boolean;
 }
 
 export function parentOf(path: string): string {

@@ -71,7 +71,10 @@ function roleOf(own: OwnIdentity, { url, clusterName }: Contact, claim: Claim): 
 function mayFollow(own: OwnIdentity, url: string, claim: Claim): boolean {
   const [id, table] = [idOf(claim.id), tableOf(claim)];
   if (id === own.id || own.overruledIds.includes(claim.forceId ?? "")) return false;
-  return listsAt(own.members, id, url) || (listsAt(table, id, url) && listsUrl(table, own.advertisedUrls));
+  if (listsAt(own.members, id, url)) return true;
+  // A member that has lost its database has URLs only from its flags and its log.
+  const isExpected = own.members.every(({ peerUrls }) => peerUrls.length === 0) && sharesUrl(own.knownUrls, [url]);
+  return listsAt(table, id, url) && (isExpected || listsUrl(table, own.advertisedUrls));
 }
 
 /** Whether the witness shows that this member's cluster is at work, and still counts it as a member. */
