@@ -411,6 +411,19 @@ test.each([/log\/0/, /CURRENT/])("a restore without room for %s leaves nothing t
   expect([readdirSync(`${root}/data`), await env.disk.list(`${root}/log`), openFiles.size]).toEqual([[], [], 0]);
 });
 
+test("a restore keeps a log that another process has put into its --wal-dir meanwhile", async () => {
+  await save(`${root}/saved.db`);
+  const url = "http://127.0.0.1:2380";
+  const options = {
+    ...{ file: `${root}/saved.db`, dataDir: `${root}/data`, walDir: `${root}/log`, bumpRevision: 0 },
+    ...{ name: "a", initialCluster: `a=${url}`, initialClusterToken: "", advertisedPeerUrls: [url] },
+  };
+  const openDatabase = (path) =>
+    restoreSnapshot(env, { ...options, dataDir: `${root}/other` }).then(() => env.openDatabase(path));
+  await expect(restoreSnapshot({ ...env, openDatabase }, options)).rejects.toThrow("there is a log already");
+  expect(readdirSync(`${root}/log`).filter((name) => name.endsWith(".wal"))).toHaveLength(1);
+});
+
 test("withRowStream makes a stream that a member takes", async () => {
   mkdirSync(`${root}/member`);
   const received = new ReceivedSnapshots(env, `${root}/member`);

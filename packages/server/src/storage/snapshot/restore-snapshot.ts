@@ -118,7 +118,8 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
     } catch (error) {
       await disk.remove(member);
       // Another process may have put a log there since the check above.
-      if (hasCreatedLog && options.walDir !== undefined) await Wal.remove(disk, options.walDir);
+      if (options.walDir !== undefined && (hasCreatedLog || !(await Wal.exists(disk, options.walDir))))
+        await Wal.remove(disk, options.walDir);
       throw error;
     }
   } finally {
