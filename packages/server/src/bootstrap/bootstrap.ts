@@ -164,11 +164,7 @@ async function openUnderLock(
     .catch((cause: unknown) => openWithPlaceholder(env, config, directories, storage, cause));
   const { live, state, log, recorded, placeholder } = opened;
   const failed = recordingLoss(env, directories, log.wal, {
-    // With --join the record makes a learner, too, come back under a new id.
-    needsNewId: () =>
-      config.join !== undefined ||
-      state.membership.member(log.memberId)?.isLearner === false ||
-      member?.quarantine.isWithoutDatabase === true,
+    needsNewId: () => needsNewId(config, opened) || member?.quarantine.isWithoutDatabase === true,
     advice: () => lostLogAdvice(config, opened),
     failed: options.failed,
   });
@@ -244,6 +240,11 @@ function recordingLoss(
     if (!ports.needsNewId()) return ports.failed(explained);
     void recordLoss(env, memberDirectory, error.message).then(() => ports.failed(explained));
   };
+}
+
+/** With `--join`, the record of a loss makes a learner, too, come back under a new id. */
+function needsNewId(config: MemberConfig, { state, log }: OpenedStorage): boolean {
+  return config.join !== undefined || state.membership.member(log.memberId)?.isLearner === false;
 }
 
 function lostLogAdvice(config: MemberConfig, { state, log }: OpenedStorage): string {
