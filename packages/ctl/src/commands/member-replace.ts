@@ -147,9 +147,7 @@ class Replacement {
     const { client, timed } = this.#connected;
     const shown = hexId(added.id);
     const settings = startVariables(await this.#members(), added);
-    this.#io.out(
-      `Member ${shown} is a learner. Start it with an empty data directory, no log in any --wal-dir, and\n\n${settings}\n`,
-    );
+    this.#io.out(`Member ${shown} is a learner. Start it with an empty data directory and\n\n${settings}\n`);
     const signal = this.#io.interruption();
     for (let hasStarted = false; ; ) {
       if (!hasStarted) {
