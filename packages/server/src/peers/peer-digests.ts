@@ -1,6 +1,7 @@
 /**
  * Compares the digests that the databases of two members store for their keys, which reads no values. Equal digests mean
- * equal rows. Different ones prove nothing, since releases may keep different dead rows; etcd's hash decides then.
+ * equal rows, as far as CRC-32C can tell. Different ones prove nothing, since releases may keep different dead rows;
+ * etcd's hash decides then.
  */
 
 import { decodeUtf8, emptyBytes } from "@etcd-ts/api";
