@@ -4,7 +4,8 @@
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
-import { createWriteStream, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { createWriteStream, mkdtempSync, readFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { type IncomingMessage, request } from "node:http";
 import { type RequestOptions, request as requestOverTls } from "node:https";
 import { tmpdir } from "node:os";
@@ -213,7 +214,7 @@ export class Member {
   /** Stops the process and removes its directory. */
   async close(): Promise<void> {
     await this.stop();
-    rmSync(this.directory, { recursive: true, force: true });
+    await rm(this.directory, { recursive: true, force: true });
   }
 
   /** User and system time of all threads so far. */

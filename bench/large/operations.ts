@@ -1,7 +1,7 @@
 /** The row `large:cluster`: what an operator does to three members, while clients of all three go on working. */
 
 import { execFile } from "node:child_process";
-import { rmSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -120,7 +120,8 @@ async function takeBackup({ trio, report }: Context): Promise<void> {
     value: (await etcdctl(trio.leader, "snapshot", "save", file)) / 1000,
     ratioMax: 1,
   });
-  rmSync(file);
+  // Removing gigabytes takes seconds, in which this process must go on feeding the load.
+  await rm(file);
 }
 
 /** The load keeps 14 to 28 s of history, so the list of a large database cannot stay at one revision. */
