@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { WriteQueue } from "../scheduler/write-queue.js";
 import { WriteSpace } from "./write-space.js";
 
@@ -92,4 +92,13 @@ test("a deposed leader passes on what has waited, and forgets what it has append
   space.tick();
   state.isLeader = true;
   expect(admitted(5)).toBe(2);
+});
+
+test("writes that wait for unapplied ones cause no commit of a nearly empty buffer", () => {
+  const { admitted, backend, state } = member({ roomBytes: megabyte });
+  const whenDurable = vi.spyOn(backend, "whenDurable");
+  state.appliedIndex = 1;
+  backend.bufferedBytes = 1000;
+  expect(admitted(2)).toBe(1);
+  expect(whenDurable).not.toHaveBeenCalled();
 });

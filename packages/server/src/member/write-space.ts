@@ -128,6 +128,8 @@ export class WriteSpace {
   #commit(): void {
     const { appliedIndex, backend, queue } = this.#ports;
     if (this.#awaitsCommit || backend().durableIndex >= appliedIndex()) return;
+    // With so little buffered, the wait ends when the writes in flight are applied.
+    if (backend().bufferedBytes < writes.windowBytesMin / 2) return;
     this.#awaitsCommit = true;
     // The backend reports a failed commit itself.
     void Promise.allSettled([backend().whenDurable(appliedIndex())]).then(([{ status }]) => {
