@@ -60,6 +60,8 @@ export type Hold = { readonly durationMs: number } | "unlimited";
 
 /** Election timeouts for which a candidate must have been healthy. */
 const stableTimeouts = 10;
+/** Followers first hear each other about two seconds after they connect, so no obstacle is reported for this long. */
+const settleMs = 5000;
 /** Election timeouts between two rounds while no voter has a higher priority than the leader. */
 const timeoutsAtRest = 4;
 /** A leader that stops after this long has kept the lead. It is well above the hour that a lease must get to expire. */
@@ -222,6 +224,7 @@ export class PreferredLeader {
       else if (voter.pausedMs > 0) this.#explain(seen, voter, "it did not take or keep the lead", voter.pausedMs);
       else if (voter.priority > (best?.priority ?? 0)) best = voter;
     }
+    if (voters.some(({ id }) => (connectedSince(id) ?? Number.NEGATIVE_INFINITY) > nowMs - settleMs)) seen.reasons = {};
     if (best !== undefined && this.#transferCount === 0 && !leadership.isTransferring) this.#handOver(seen, best);
   }
 
