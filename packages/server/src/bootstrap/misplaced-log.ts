@@ -31,7 +31,8 @@ export async function refuseMisplacedLog(
   throw new BootstrapError(
     withAdvice(
       `${dataDir} was restored without --wal-dir, so its write-ahead log is in ${restored} and not in ${walDir}`,
-      `move any files in ${walDir} elsewhere, move those of ${restored} into it, and start the member`,
+      `move any files in ${walDir} elsewhere, move those of ${restored} into it, and start the member. ` +
+        `If you have already copied them there, move ${restored} elsewhere instead`,
     ),
   );
 }

@@ -6,7 +6,7 @@ import { recordSecondsMax, WriteRecords } from "./write-records.js";
 
 const result = (size = 0) => ({ revision: 2, fields: new Uint8Array(size), refusal: undefined });
 const id = (name: string, flow: number, positionIndex = 1) => ({
-  ...{ name, user: "", fingerprint: 7, canonicalFingerprint: 0, flow },
+  ...{ name, user: "", fingerprint: 7, canonicalFingerprint: 0, digest: 9, flow },
   ...{ positionIndex, positionRevision: 1 },
 });
 
