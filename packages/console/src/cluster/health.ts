@@ -60,6 +60,8 @@ export class Health {
       report = await this.#api.gateway.read<ClusterReport>("console/cluster.json", options);
       if (report === undefined) throw new GatewayError(Code.notFound, "console/cluster.json was not found");
 
+      // The first page reads as soon as access is known, and a linearizable read would wait for a leader.
+      if (this.state.value.cluster === undefined) this.#noteServingMember(this.#merged(report, {}), undefined);
       const isOpen = await mayRead();
       const [status, listed, lastHour] = await Promise.all([
         isOpen ? readStatus(this.#api, options).catch(unlessUnavailable) : undefined,
