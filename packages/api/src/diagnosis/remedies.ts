@@ -93,6 +93,9 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
           commands: [run(`member remove ${formatId(finding.member.id)}`)],
         },
       ];
+    case "backupLagging":
+    case "backupFailing":
+      return [{ text: steps.beginHistory, commands: [run(`backup ${variable("BACKUP_URL")} --new-history`)] }];
     case "backupNotRestored":
       return [obstacleStep(finding.obstacle, words)];
     case "disconnected":

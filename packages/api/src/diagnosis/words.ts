@@ -77,7 +77,7 @@ export const diagnosisWords = {
   restartIsUseless: (members: string): string =>
     `Restarting does not help members that run without usable data: ${members}.`,
   quorumNeedsData:
-    "The quorum cannot return without them. If their data directories still exist, for example on a volume that is not mounted, start them on those, which loses nothing. Otherwise take the next step. To check them:",
+    "The quorum cannot return without them. If their data directories still exist, for example on a volume that is not mounted, start them on those, which loses nothing. If you are restoring a backup, they log why they wait, such as an old log in --wal-dir or a replica that still runs. Otherwise take the next step. To check them:",
   compareCommits: (members: string, survivor: string): string =>
     `The commit index of ${members} is not known here. Compare it with that of ${survivor} before the next step, and recover from the member with the highest (docs/operations/doctor.md).`,
   setMemberUrl: "Set MEMBER_URL to the client URL of each such member in turn, for example http://10.0.0.2:2379.",
@@ -115,6 +115,8 @@ export const diagnosisWords = {
       "Keep it running, and save the snapshot. If that needs a password, read its data directory instead (docs/operations/zones.md).",
     saveStopped: "Stop it, and make the snapshot from its data directory, on its host.",
     addLogFlag: "If it has a --wal-dir, add that flag.",
+    beginHistory:
+      'Only if it logs "has backups of cluster" after you have restored a snapshot: set BACKUP_URL to its --backup-url or --backup-dir, and begin a new history. Add --recipient if the backups are encrypted. Check again after its next backup.',
     restoreVoters:
       "Stop all members. On each voter of the new cluster, move any old data directory aside, set the variables and restore that file. If the voter has a --wal-dir, move that aside too, and add the flag. INITIAL_CLUSTER lists these voters as NAME=PEER_URL, and NEW_TOKEN is one new word for all of them. Then start them with their usual flags.",
     rejoinLearners:

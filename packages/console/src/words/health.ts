@@ -234,7 +234,7 @@ export const healthWords = {
   ),
   quorumNeedsData: both(
     english.quorumNeedsData,
-    "缺少它们就无法恢复多数派。如果其数据目录仍然存在（例如在未挂载的卷上），请用这些目录启动它们，这样不会丢数据。否则请执行下一步。检查命令：",
+    "缺少它们就无法恢复多数派。如果其数据目录仍然存在（例如在未挂载的卷上），请用这些目录启动它们，这样不会丢数据。如果正在恢复备份，它们的日志会说明等待的原因，例如 --wal-dir 中留有旧日志，或仍有副本在运行。否则请执行下一步。检查命令：",
   ),
   compareCommits: both(
     english.compareCommits,
@@ -315,6 +315,8 @@ export const healthWords = {
     saveRunning: "请保持它运行，并保存快照。如果需要密码，请改为读取其数据目录（docs/operations/zones.md）。",
     saveStopped: "请停止它，并在其主机上从数据目录生成快照。",
     addLogFlag: "如果它有 --wal-dir，请加上该参数。",
+    beginHistory:
+      '仅当恢复快照后其日志出现 "has backups of cluster" 时：将 BACKUP_URL 设为其 --backup-url 或 --backup-dir，并开始新的历史。如果备份已加密，请加上 --recipient。在其下一次备份后再次检查。',
     restoreVoters:
       "停止所有成员。在新集群的每个投票成员上移走旧数据目录，设置变量并恢复该文件。如果该成员有 --wal-dir，请一并移走，并加上该参数。INITIAL_CLUSTER 以 NAME=PEER_URL 的形式列出这些成员，NEW_TOKEN 是它们共用的一个新词。然后以平时的参数启动它们。",
     rejoinLearners: '用 "etcdctl member add --learner" 重新添加每个副本，并以空数据目录和 --replica 启动它。',

@@ -83,3 +83,23 @@ test.each([
   const [{ steps }] = JSON.parse(resultsFor([], given));
   expect(steps.findIndex(({ text }) => text.includes("longer --command-timeout"))).toBe(isAdvised ? 0 : -1);
 });
+
+test("members that wait on an old log are told to move it", () => {
+  const error = `${waitingToJoin} (its --wal-dir has an old log, so it does not restore)`;
+  const results = resultsFor(
+    [],
+    [
+      { endpoint: "a", error: waitingToJoin },
+      { endpoint: "b", error },
+    ],
+  );
+  expect(results).toMatch(/stop the members at b, move the files in their --wal-dir/);
+  expect(results).not.toContain("Start all founders");
+  expect(resultsFor([wiped, running("2", "0", [], 1)], [], 1)).toContain("an old log in --wal-dir");
+});
+
+test.each(["continuous", "scheduled"])("a failing %s backup has the step that follows a snapshot restore", (kind) => {
+  const probe = running("1", "1", [], 1);
+  const backup = { kind, isFailing: true, lagSeconds: 2 };
+  expect(resultsFor([{ ...probe, view: { ...probe.view, backup } }])).toContain("--new-history");
+});

@@ -105,10 +105,7 @@ function noMember(survey: Survey, context: RemedyContext): CheckResult {
     return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`);
   }
   if (given.some(({ error }) => error?.startsWith(waitingToJoin))) {
-    const steps = [
-      "Start all founders, with the same --join and join token. If the cluster existed before, start its members that have data.",
-      "If other members are serving, run doctor with their client URLs to see why this one is not added.",
-    ].map((text) => ({ text, commands: [] }));
+    const steps = waitingAdvice(survey).map((text) => ({ text, commands: [] }));
     return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, ...steps);
   }
   const text =
@@ -123,6 +120,22 @@ function noMember(survey: Survey, context: RemedyContext): CheckResult {
   const texts = [...(given.some(hasTimedOut) ? [retry] : []), text, restore];
   const steps = [...texts.map((each) => ({ text: each, commands: [] })), ...salvage];
   return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, ...steps);
+}
+
+function waitingAdvice({ given }: Survey): readonly string[] {
+  const withLog = given
+    .filter(({ error }) => error?.includes("--wal-dir has an old log"))
+    .map(({ endpoint }) => endpoint);
+  if (withLog.length > 0) {
+    return [
+      `To restore the backup, stop the members at ${withLog.join(", ")}, move the files in their --wal-dir aside, and start them again. Keep those files, because they may have later writes. Stop any replicas too.`,
+      "If you want no restore, start the members that still have their data, or start these without --restore-from.",
+    ];
+  }
+  return [
+    "Start all founders, with the same --join and join token. If the cluster existed before, start its members that have data.",
+    "If other members are serving, run doctor with their client URLs to see why this one is not added.",
+  ];
 }
 
 function checkEndpoints({ given, state, probes }: Survey): readonly CheckResult[] {

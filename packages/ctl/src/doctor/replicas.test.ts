@@ -34,3 +34,9 @@ test("names values that differ, that leave no room, or that are not known", () =
     expect.stringMatching(/^unknown .*at least 2: go/),
   ]);
 });
+
+test("advises no restart without a leader, because a restarted replica would not serve again", () => {
+  const alone = measured("r", 1, replica);
+  alone.member.probe.view.leader = "0";
+  expect(learnersCheck(alone)).toEqual([]);
+});

@@ -8,7 +8,10 @@ import { type CheckResult, result } from "./result.js";
 
 export function checkReplicas(members: readonly ReportedMember[], all: readonly Measured[]): readonly CheckResult[] {
   const replicas = members.filter(({ probe }) => probe.view?.replica !== undefined);
-  return [...describeLags(replicas), ...all.flatMap(checkOwnQuota), ...checkLearnersMax(replicas.length, all)];
+  // The remedy is a restart, after which a member serves nothing until it has a leader.
+  const hasLeader = members.some(({ probe: { view } }) => view !== undefined && view.leader !== "0");
+  const limits = hasLeader ? checkLearnersMax(replicas.length, all) : [];
+  return [...describeLags(replicas), ...all.flatMap(checkOwnQuota), ...limits];
 }
 
 /** A replica that lags too far or does not serve is a finding of the availability checks. */

@@ -79,6 +79,10 @@ function isUnsettled(state: ClusterState): boolean {
   if (worst?.kind === "noMember" || worst?.kind === "noQuorum") return false;
   const voters = state.members.filter(({ isLearner }) => !isLearner);
   const responding = voters.filter(({ probe }) => probe.kind === "responded");
+  // The leader's reason against a preferred member may be from before that member connected.
+  const isPassedOver = ({ id }: ReportedMember): boolean =>
+    responding.some(({ probe: { view } }) => view?.preference?.reasons[id] !== undefined && !view.preference.isHeld);
+  if (responding.some(isPassedOver)) return true;
   return worst?.kind === "noLeader" || worst?.kind === "isolated" || responding.length < quorumOf(voters.length);
 }
 

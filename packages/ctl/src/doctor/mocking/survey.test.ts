@@ -61,3 +61,8 @@ test.each([
   const { state } = await surveyCluster({ endpoints }, () => {});
   expect(state).toMatchObject({ members: [{ id }], outsiders: [{ name: "replica", isLearner: true }] });
 });
+
+test("a reason against a preferred member that responds is read again", async () => {
+  const views = [{ preference: { reasons: { 1: "it does not respond" } } }, { preference: { reasons: {} } }];
+  expect((await reportedView(() => views.shift())).preference.reasons).toEqual({});
+});
