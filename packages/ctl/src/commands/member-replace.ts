@@ -77,7 +77,7 @@ class Replacement {
     if (old !== undefined && !isAlive) await this.#removeDead(old, members, begun);
     const id = begun?.id ?? (await this.#add(name, urls));
     const added = { id, name, peerUrls: urls };
-    await this.#awaitVoter(added, old?.isLearner === true);
+    await this.#awaitVoter(added, { staysLearner: old?.isLearner === true, isAlive });
     if (isAlive) await this.#removeLive(old, id);
   }
 
@@ -143,7 +143,10 @@ class Replacement {
   }
 
   /** Until the new member votes, or, in a learner's place, has started. */
-  async #awaitVoter(added: NewMember, staysLearner: boolean): Promise<void> {
+  async #awaitVoter(
+    added: NewMember,
+    { staysLearner, isAlive }: { readonly staysLearner: boolean; readonly isAlive: boolean },
+  ): Promise<void> {
     const { client, timed } = this.#connected;
     const shown = hexId(added.id);
     const settings = startVariables(await this.#members(), added);
@@ -158,6 +161,10 @@ class Replacement {
       }
       if (hasStarted && (staysLearner || (await this.#promoted(added.id)))) break;
       await delay(pollMs, undefined, { signal }).catch(() => {
+        // A second run cannot know that the removed member was a learner, and would promote this one.
+        if (staysLearner && !isAlive) {
+          throw new ExitError(ExitCode.interrupted, `member ${shown} is added; start it, and do not run this again`);
+        }
         const again = `etcdctl member replace ${hexId(this.#oldId)} ${added.name} --peer-urls=${added.peerUrls}`;
         throw new ExitError(ExitCode.interrupted, `member ${shown} is still a learner; to go on: ${again}`);
       });
