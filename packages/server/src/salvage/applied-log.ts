@@ -41,7 +41,8 @@ export async function* rowsOfAppliedLog(
   if (tables.isUnverified) return;
   const name = `the log of ${config.dataDir}`;
   const applied = tables.applied?.index ?? Number.POSITIVE_INFINITY;
-  const runs = (await readRuns(env, walDirectoryOf(config))).map((run) => run.filter(({ index }) => index <= applied));
+  const tails = await readRuns(env, walDirectoryOf(config));
+  const runs = tails.map(({ entries }) => entries.filter(({ index }) => index <= applied));
   const found = loggedRows(source.rows, runs.flat(), env.codec.crc32c);
   if (found.length > 0) {
     yield { name, rows: { pieces: (table, lo, hi) => (table === keyTable ? rowsBetween(found, lo, hi) : []) } };
@@ -54,8 +55,9 @@ export async function* rowsOfAppliedLog(
       report("warning", `${name} could not be applied again: ${error.message}`);
     });
     await env.disk.remove(scratchDirectory);
-    // Any state but the empty one is a guess, in which an entry may have another result than it had.
-    if (replayed !== undefined) yield { name, rows: replayed.rows, isUnreliable: rows !== noRows };
+    // Any state but that of a new cluster is a guess, in which an entry may have another result than it had.
+    const isUnreliable = rows !== noRows || tails.some(({ isRestored }) => isRestored);
+    if (replayed !== undefined) yield { name, rows: replayed.rows, isUnreliable };
   }
 }
 
@@ -91,11 +93,10 @@ function putBeforeGap(stored: StoredRows): StoredRow | undefined {
 }
 
 /** The plan reports a log that cannot be read. */
-async function readRuns(env: SalvageEnv, directory: string): Promise<Runs> {
+async function readRuns(env: SalvageEnv, directory: string): Promise<readonly LogTail[]> {
   const segments = await listSegments(env.disk, directory).catch((error: unknown) => {
     if (!(error instanceof DiskError)) throw error;
     return [];
   });
-  const runs = await LogTail.read(env, directory, segments.at(-segmentsMax)?.index ?? 0);
-  return runs.map(({ entries }) => entries);
+  return LogTail.read(env, directory, segments.at(-segmentsMax)?.index ?? 0);
 }

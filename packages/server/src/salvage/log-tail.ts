@@ -27,6 +27,8 @@ export class LogTail {
   entries: Entry[] = [];
   /** The highest index that the log's records call committed. */
   commitIndex = 0;
+  /** A restore writes a snapshot record of term 1, which no leader has. The database then has keys that no entry wrote. */
+  isRestored = false;
 
   /** Reads the segments that can have the entry `index` or later ones. After a damaged segment, the next one begins a new run. */
   static async read(
@@ -105,6 +107,7 @@ export class LogTail {
       const entry = this.entryAt(mark.index);
       if (mark.index > this.last.index || (entry !== undefined && entry.term !== mark.term)) this.entries = [];
       this.mark = mark;
+      this.isRestored ||= mark.term === 1;
       this.commitIndex = Math.max(this.commitIndex, mark.index);
     }
     if (type !== RecordType.entry) return undefined;

@@ -521,6 +521,16 @@ describe("values that hold their own CRC-32C", () => {
     });
   });
 
+  test("the log of a restored cluster does not decide, although it begins at index 1", async () => {
+    const options = { founders: [{ id: 1n, json: "{}" }], secondTermFrom: 2, purged: 0 };
+    const dataDir = await directory([create(written)], options);
+    const restored = await directory([create(refused)], { ...options, isRestored: true });
+    rmSync(`${restored}/member/lmdb-1`, { recursive: true });
+    rmSync(`${dataDir}/member/wal`, { recursive: true });
+    spoil(dataDir, 1);
+    expect((await salvaged([dataDir, restored])).lines).toContainEqual(uncertain[0]);
+  });
+
   test("the written value is found before many refused ones", async () => {
     const dataDir = await directory([...history, ...Array(600).fill(create(refused))], { purged: 1 });
     spoil(dataDir, 1);

@@ -29,6 +29,8 @@ import type { SalvageEnv } from "../source.js";
 
 export const env: SalvageEnv = { ...createNodeEnv({ logLevel: "error" }), ...damagePorts };
 
+const confState = { ...emptyConfState, voters: [1n] };
+
 export function configOf(dataDir: string): MemberConfig {
   const loaded = configFromFlags({ "data-dir": dataDir, "bcrypt-cost": "4" });
   if (loaded.kind !== "run") throw new Error("the defaults make a configuration");
@@ -56,6 +58,8 @@ export interface DirectoryOptions {
   readonly secondWriteFrom?: number;
   /** The log has a snapshot record in place of so many of the first entries. */
   readonly purged?: number;
+  /** The log has a snapshot record at its last founder, as after a restore. */
+  readonly isRestored?: boolean;
   /** Entries of term 1 that add members. They come before the requests, and the counts above include them. */
   readonly founders?: readonly { readonly id: bigint; readonly json: string }[];
 }
@@ -85,9 +89,10 @@ export async function writeDirectory(
   const metadata = newLogMetadata(env.random, { nodeId: log.nodeId ?? 1n, clusterId });
   const wal = await Wal.create(env, `${member}/wal`, metadata, { segmentSizeBytes: 1 << 20 });
   const state = { term: entries.at(-1)?.term ?? 1, vote: 1n, commit };
-  if (purged > 0) await wal.saveSnapshot({ index: purged, term: 1, confState: { ...emptyConfState, voters: [1n] } });
+  if (purged > 0) await wal.saveSnapshot({ index: purged, term: 1, confState });
   else if (secondWriteFrom > 1) await wal.save({ ...state, commit: 0 }, entries.slice(0, secondWriteFrom - 1));
   await wal.save(state, entries.slice(secondWriteFrom - 1));
+  if (log.isRestored) await wal.saveSnapshot({ index: founders.length, term: 1, confState });
   await wal.close();
   const database = await env.openDatabase(`${member}/lmdb-1`, { format });
   await writeOwner(database, metadata);
