@@ -20,16 +20,17 @@ const properties = /^[ \t]*(?!!)([^\s=:\\]+)[ \t]*[=:][ \t]*(?![ \t])([^\\]*)$/;
 const ini = /^(?![;[])([^\s=:]+)[ \t]*[=:](?!.*[ \t];)[ \t]*(?![ \t])(.*[^ \t\\])?[ \t]*$/;
 const toml = /^[ \t]*([\w-]+)[ \t]*=[ \t]*(?:"([^"\\]*)"|'([^']*)'|([\w.:+-]+|\[[^#]*\]))[ \t]*(?:#.*)?$/;
 const shell =
-  /^[ \t]*(?:export[ \t]+)?(\w+)=(?:"([^"\\$`]*)"|'([^']*)'|(?!~)([^\s"'\\$`;&|<>()]*))(?:[ \t]+(?:#.*)?)?$/;
+  /^[ \t]*(?:export[ \t]+)?(\w+)=(?:"((?:[^"\\$`]|\\[^"\\$`])*\$?)"|'([^']*)'|(?!~)([^\s"'\\$`;&|<>()]*))(?:[ \t]+(?:#.*)?)?$/;
 
 const plainLines: Readonly<Record<string, RegExp | undefined>> = {
   ...{ properties, ini, cfg: ini, cnf: ini, toml, hcl: toml, tfvars: toml, sh: shell, bash: shell, zsh: shell },
-  ...{ csv: undefined, tsv: undefined, xml: undefined },
+  ...{ props: properties, csv: undefined, tsv: undefined, xml: undefined },
 };
 
 /** The last known extension counts, so `app.properties.example` has another format, and `app.properties.env` has not. */
 export function otherFormatOf(name: string, guessed: ImportFormat): OtherFormat | undefined {
-  for (const extension of name.toLowerCase().split(".").slice(1).reverse()) {
+  for (const part of name.toLowerCase().split(".").slice(1).reverse()) {
+    const extension = part.replace(/(?<=^properties)[-_].*|~$/, "");
     // YAML files are named .cfg too, as those of cloud-init are.
     if (/^(env|ya?ml)$/.test(extension) || (extension === "cfg" && guessed === "yaml")) break;
     if (Object.hasOwn(plainLines, extension)) return { extension, plainLine: plainLines[extension] };

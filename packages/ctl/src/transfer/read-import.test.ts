@@ -105,7 +105,7 @@ test.each([
     "app.properties",
     line,
   ]),
-  ["env.PROPERTIES.example", "t=a#b"],
+  ...["env.PROPERTIES.example", "a.properties~", "a.properties-prod", "a.props"].map((name) => [name, "t=a#b"]),
   ...["t=a ; b", ";c=d", "t=Issue #42", "  more=text"].map((line) => ["app.ini", line]),
   ...['t="a\\tb"', '"q"=1', "d.e=1", 'l=["#"]'].map((line) => ["app.toml", line]),
   ["app.tfvars", "n=1 // one"],
@@ -135,6 +135,10 @@ test.each([
   ["cloud.cfg", "a: 'é b'"],
 ])("%s with %j means the same in both formats, and is read", async (name, file) => {
   expect(await values(name, file)).toEqual({ a: encodeText("é b") });
+});
+
+test("an escape or a dollar sign that means the same in .env is read", async () => {
+  expect(await values("env.sh", 'a="C:\\x"\nb="^b$"')).toEqual({ a: "C:\\x", b: "^b$" });
 });
 
 test("Consul's export keeps its names and bytes, and its flags are reported", async () => {
