@@ -24,7 +24,7 @@ const shell =
 
 const plainLines: Readonly<Record<string, RegExp | undefined>> = {
   ...{ properties, ini, cfg: ini, cnf: ini, toml, hcl: toml, tfvars: toml, sh: shell, bash: shell, zsh: shell },
-  ...{ props: properties, csv: undefined, tsv: undefined, xml: undefined },
+  ...{ props: properties, prefs: properties, csv: undefined, tsv: undefined, xml: undefined },
 };
 
 /** The last known extension counts, so `app.properties.example` has another format, and `app.properties.env` has not. */

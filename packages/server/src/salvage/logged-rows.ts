@@ -33,13 +33,19 @@ export function loggedRows(stored: StoredRows, entries: readonly Entry[], crc32c
   const head = new RecordHead();
   const found: StoredRow[] = [];
   let previous = "";
+  /** The record of `previous`, unless it is ambiguous. */
+  let previousRecord: Uint8Array | undefined;
   for (const row of rowsIn(stored, keyTable)) {
     if (isTombstoneKey(row.key)) continue;
     const match = row.isDamaged ? rebuilt(row, puts, previous, lives, crc32c) : undefined;
-    const known = match === undefined ? row : mostSimilar(row, match, puts, crc32c);
+    // If the log has the put of the row before, it should have this row's put too.
+    const isInLog: boolean =
+      match !== undefined && previousRecord !== undefined && puts.hasPutOf(previous, previousRecord);
+    const known: StoredRow = match === undefined ? row : mostSimilar(row, { match, isInLog }, puts, crc32c);
     if (known.isDamaged || !head.read(known.value)) continue;
     if (row.isDamaged) found.push(known);
     previous = latin1FromBytes(known.value, head.keyStart, head.keyEnd);
+    previousRecord = known.isAmbiguous === true || !puts.has(previous) ? undefined : known.value.slice();
     if (puts.has(previous)) lives.set(previous, { createRevision: head.createRevision, version: head.version });
   }
   return found;
@@ -77,7 +83,12 @@ function rebuilt(
 }
 
 /** Chooses among the puts that have the checksum of `match`. Returns the damaged row if not even the key is certain. */
-function mostSimilar(row: StoredRow, match: Uint8Array, puts: LoggedPuts, crc32c: Codec["crc32c"]): StoredRow {
+function mostSimilar(
+  row: StoredRow,
+  { match, isInLog }: { readonly match: Uint8Array; readonly isInLog: boolean },
+  puts: LoggedPuts,
+  crc32c: Codec["crc32c"],
+): StoredRow {
   const record = decodeRecord(match);
   let best = { value: match, distance: differingBytes(match, row.value) };
   let hasOthers = false;
@@ -91,7 +102,7 @@ function mostSimilar(row: StoredRow, match: Uint8Array, puts: LoggedPuts, crc32c
   const mended = { ...row, value: best.value, isDamaged: false };
   // To come this close to a wrong value, the damage would have had to produce three bytes of that value's CRC.
   if (best.distance <= 1) return mended;
-  return embedsCrc(record.key) ? row : { ...mended, isAmbiguous: hasOthers || embedsCrc(record.value) };
+  return embedsCrc(record.key) ? row : { ...mended, isAmbiguous: hasOthers || !isInLog || embedsCrc(record.value) };
 }
 
 function differingBytes(one: Uint8Array, other: Uint8Array): number {
@@ -120,6 +131,11 @@ class LoggedPuts {
 
   has(key: string): boolean {
     return this.#byKey.has(key);
+  }
+
+  hasPutOf(key: string, record: Uint8Array): boolean {
+    const { value } = decodeRecord(record);
+    return this.#byKey.get(key)?.some((at) => equalBytes((this.#puts[at] as PutRequest).value, value)) === true;
   }
 
   withChecksumOf({ key, value }: Pick<PutRequest, "key" | "value">): readonly PutRequest[] {

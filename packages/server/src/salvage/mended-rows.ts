@@ -98,7 +98,8 @@ export class MendedRows {
         ...row,
         value: found.value.slice(),
         isDamaged: false,
-        isAmbiguous: isAmbiguous(source, table, found),
+        // Only a reliable source can settle a doubt that another has raised.
+        isAmbiguous: isAmbiguous(source, table, found) || (ambiguous !== undefined && source.isUnreliable === true),
       };
       if (mended.isAmbiguous) {
         ambiguous ??= mended;

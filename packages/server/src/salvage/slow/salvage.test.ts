@@ -546,6 +546,16 @@ describe("values that hold their own CRC-32C", () => {
     expect((await salvaged([dataDir])).lines).toEqual(uncertain);
   });
 
+  test.each([
+    ["the log begins after its put", { purged: 2 }],
+    ["the log has both puts", { purged: 1 }],
+  ])("a value with a long header before its record is uncertain if %s", async (_, options) => {
+    const requests = [put("a", "1"), ...[written, refused].map((record) => create(noise("header", 128) + record))];
+    const dataDir = await directory(requests, options);
+    spoil(dataDir, 20);
+    expect((await salvaged([dataDir])).lines).toEqual(uncertain);
+  });
+
   test("a key is not replaced by another one with the same checksum", async () => {
     const requests = [put(withCrc("k1"), written), put(withCrc("k2"), written, { ignoreLease: true })];
     const dataDir = await directory(requests, { purged: 1 });
