@@ -13,7 +13,7 @@ import { isTombstoneKey, readMain } from "@etcd-ts/store/internal/rows";
 import type { Codec } from "../storage/blocks/block.js";
 import { keyTable } from "../storage/checksums/verify-tables.js";
 import { embedsCrc } from "./embedded-crc.js";
-import { putsOf } from "./replay.js";
+import { isTransaction, putsOf } from "./replay.js";
 import { rowChecksum, rowsIn, type StoredRow, type StoredRows } from "./stored-rows.js";
 
 interface Life {
@@ -25,6 +25,7 @@ interface Life {
 const candidatesMax = 1500;
 /** Between the puts of two rows lie those that had no effect, and those whose rows were compacted. */
 const followersMax = 500;
+const crcBytes = 4;
 
 /** The damaged rows of `stored` that the entries explain, in order. */
 export function loggedRows(stored: StoredRows, entries: readonly Entry[], crc32c: Codec["crc32c"]): StoredRow[] {
@@ -102,7 +103,12 @@ function mostSimilar(
   const mended = { ...row, value: best.value, isDamaged: false };
   // To come this close to a wrong value, the damage would have had to produce three bytes of that value's CRC.
   if (best.distance <= 1) return mended;
-  return embedsCrc(record.key) ? row : { ...mended, isAmbiguous: hasOthers || !isInLog || embedsCrc(record.value) };
+  if (embedsCrc(record.key)) return row;
+  // Whatever the seed or the header, a refused value that ends in its CRC ends differently from the written one.
+  const end = sizeKeyValue({ ...record, lease: 0n });
+  const endsAlike = equalBytes(match.subarray(end - crcBytes, end), row.value.subarray(end - crcBytes, end));
+  const mayBeRefused = !endsAlike && puts.isConditional(record);
+  return { ...mended, isAmbiguous: hasOthers || !isInLog || mayBeRefused || embedsCrc(record.value) };
 }
 
 function differingBytes(one: Uint8Array, other: Uint8Array): number {
@@ -111,6 +117,7 @@ function differingBytes(one: Uint8Array, other: Uint8Array): number {
 
 class LoggedPuts {
   readonly #puts: readonly PutRequest[];
+  readonly #inTransactions = new Set<PutRequest>();
   /** The positions of each key's puts. */
   readonly #byKey = new Map<string, number[]>();
   readonly #crc32c: Codec["crc32c"];
@@ -118,7 +125,11 @@ class LoggedPuts {
   readonly #checksums: Int32Array;
 
   constructor(entries: readonly Entry[], crc32c: Codec["crc32c"]) {
-    this.#puts = entries.flatMap(putsOf);
+    this.#puts = entries.flatMap((entry) => {
+      const puts = putsOf(entry);
+      if (isTransaction(entry)) for (const put of puts) this.#inTransactions.add(put);
+      return puts;
+    });
     this.#crc32c = crc32c;
     this.#checksums = Int32Array.from(this.#puts, ({ key, value }) => rowChecksum(crc32c, key, value));
     for (const [at, { key }] of this.#puts.entries()) {
@@ -136,6 +147,10 @@ class LoggedPuts {
   hasPutOf(key: string, record: Uint8Array): boolean {
     const { value } = decodeRecord(record);
     return this.#byKey.get(key)?.some((at) => equalBytes((this.#puts[at] as PutRequest).value, value)) === true;
+  }
+
+  isConditional(record: Pick<PutRequest, "key" | "value">): boolean {
+    return this.withChecksumOf(record).some((put) => this.#inTransactions.has(put));
   }
 
   withChecksumOf({ key, value }: Pick<PutRequest, "key" | "value">): readonly PutRequest[] {

@@ -556,6 +556,20 @@ describe("values that hold their own CRC-32C", () => {
     expect((await salvaged([dataDir])).lines).toEqual(uncertain);
   });
 
+  test("a refused value is uncertain although the put before it was repeated too", async () => {
+    const requests = [written, refused].flatMap((record) => [put("a", "1"), create(noise("header", 128) + record)]);
+    const dataDir = await directory(requests, { purged: 2 });
+    spoil(dataDir, 20);
+    expect((await salvaged([dataDir])).lines).toEqual(uncertain);
+  });
+
+  test("an ordinary value of a transaction is recovered from a part of the log", async () => {
+    const k = noise("written");
+    const dataDir = await directory([put("a", "1"), put("b", "1"), create(k)], { purged: 1 });
+    spoil(dataDir, 20);
+    expect(await salvaged([dataDir])).toMatchObject({ values: { k }, lines: recovered });
+  });
+
   test("a key is not replaced by another one with the same checksum", async () => {
     const requests = [put(withCrc("k1"), written), put(withCrc("k2"), written, { ignoreLease: true })];
     const dataDir = await directory(requests, { purged: 1 });
