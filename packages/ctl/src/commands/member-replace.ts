@@ -33,7 +33,7 @@ export const replaceCommand: Command = {
 
 A member that does not respond is removed first, and the new one is then added as a learner. A member that responds stays
 until the new one is a voter. The command prints the new member's settings, and waits until it has caught up and is promoted.
-If the command is interrupted, run it again to resume.`,
+If the command is interrupted, it prints how to go on.`,
   examples: `  # Replace a dead member with an empty one of the same name and address
   etcdctl member replace 8e9e05c52164694d
 
