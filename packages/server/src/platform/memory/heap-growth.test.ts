@@ -2,12 +2,12 @@ import { expect, test } from "vitest";
 import { HeapGrowth } from "./heap-growth.js";
 
 function setUp({ mayGiveRoom = true } = {}) {
-  const state = { mayYoungGrow: true, hasRoom: false };
+  const state = { mayYoungGrow: true, percent: undefined };
   const timers = [];
   let nowMs = 0;
   const growth = new HeapGrowth({
     allowYoungGrowth: (isAllowed) => Object.assign(state, { mayYoungGrow: isAllowed }),
-    giveOldRoom: mayGiveRoom ? (hasRoom) => Object.assign(state, { hasRoom }) : undefined,
+    giveOldRoom: mayGiveRoom ? (percent) => Object.assign(state, { percent }) : undefined,
     setTimer: (_, callback) => timers.push(callback),
   });
   const collect = (kind, count, everyMs) => {
@@ -29,14 +29,26 @@ test("the young generation grows only while its collections are frequent", () =>
 
 test("the old generation has more room from frequent full collections until a calm period", () => {
   const { state, collect, timers } = setUp();
-  collect("major", 10, 3000);
-  expect(state.hasRoom).toBe(false);
-  collect("major", 9, 200);
+  collect("major", 10, 8000);
+  expect(state.percent).toBe(undefined);
+  collect("major", 9, 3000);
   timers.shift()();
-  expect(state.hasRoom).toBe(true);
-  collect("major", 1, 5000);
+  expect(state.percent).toBe(150);
+  collect("major", 2, 25_000);
   timers.shift()();
-  expect([state.hasRoom, timers]).toEqual([false, []]);
+  expect([state.percent, timers]).toEqual([undefined, []]);
+});
+
+test("a heavy load gets the largest room, which the end of an earlier period does not take away", () => {
+  const { state, collect, timers } = setUp();
+  collect("major", 3, 5000);
+  collect("major", 2, 200);
+  timers.shift()();
+  collect("major", 3, 3000);
+  timers.shift()();
+  expect(state.percent).toBe(300);
+  timers.shift()();
+  expect([state.percent, timers]).toEqual([undefined, []]);
 });
 
 test("where V8 decides about the old generation, no timer runs", () => {

@@ -12,24 +12,32 @@ import { setV8Flags, v8Major } from "./v8-flags.js";
 const windowMs = 5000;
 /** The young generation may grow after so many of its collections in a window. */
 const minorCountMax = 50;
-/** The old generation gets more room after so many full collections in a window. */
+/** The old generation gets more room after so many full collections, and loses it after a period with fewer. */
 const majorCountMax = 3;
-/** It loses that room after a period with fewer than `majorCountMax` full collections. */
-const calmMs = 10_000;
-/** How far the old generation may grow beyond its live size. The larger is the most that V8 chooses by itself. */
-const calmPercent = 50;
-const roomyPercent = 300;
+
+interface Room {
+  /** How far the old generation may grow beyond its live size. */
+  readonly percent: number;
+  /** It is given if `majorCountMax` full collections come within this time. */
+  readonly withinMs: number;
+  readonly periodMs: number;
+}
+
+/** For a start and for a heavy load. It is the most that V8 chooses by itself. */
+const largeRoom: Room = { percent: 300, withinMs: 4000, periodMs: 10_000 };
+/** For a steady load of large values. V8 counts buffers against the limit of the old generation. */
+const mediumRoom: Room = { percent: 150, withinMs: 15_000, periodMs: 60_000 };
+/** Node 20 would keep more garbage than a calm member needs. With 0, later versions decide by themselves. */
+const calmPercent = v8Major !== undefined && v8Major <= 11 ? 50 : 0;
 /** A collection stops the event loop for a time that grows with the heap. A larger one is left to V8. */
 const collectedBytesMax = 32 << 20;
 /** With less memory the collections are worth their time. */
 const memoryBytesMin = 384 << 20;
-/** That of Node 20. No gain from more room has been measured with later versions. */
-const v8MajorMax = 11;
 
 export interface GrowthPorts {
   allowYoungGrowth(isAllowed: boolean): void;
-  /** Absent if V8 should always decide. */
-  readonly giveOldRoom: ((hasRoom: boolean) => void) | undefined;
+  /** Takes the room away if `percent` is undefined. Absent if V8 should always decide. */
+  readonly giveOldRoom: ((percent: number | undefined) => void) | undefined;
   setTimer(delayMs: number, callback: () => void): void;
 }
 
@@ -37,9 +45,10 @@ export class HeapGrowth {
   readonly #ports: GrowthPorts;
   #windowBeganMs = Number.NEGATIVE_INFINITY;
   #minorCount = 0;
-  #majorCount = 0;
-  /** The full collections of the current period, while the old generation has room. */
-  #roomyMajorCount: number | undefined;
+  /** The times of the latest full collections, oldest first. */
+  readonly #majorsMs: number[] = new Array(majorCountMax - 1).fill(Number.NEGATIVE_INFINITY);
+  /** Defined while the old generation has room. */
+  #period: { readonly room: Room; majorCount: number } | undefined;
 
   constructor(ports: GrowthPorts) {
     this.#ports = ports;
@@ -47,7 +56,7 @@ export class HeapGrowth {
 
   /** A start allocates much that stays, so it begins with room. */
   start(): void {
-    this.#giveRoom();
+    this.#giveRoom(largeRoom);
   }
 
   collected(kind: "minor" | "major", atMs: number): void {
@@ -56,26 +65,30 @@ export class HeapGrowth {
       this.#ports.allowYoungGrowth(false);
       this.#windowBeganMs = atMs;
       this.#minorCount = 0;
-      this.#majorCount = 0;
     }
-    if (kind === "minor") {
-      if (++this.#minorCount === minorCountMax) this.#ports.allowYoungGrowth(true);
-    } else if (this.#roomyMajorCount !== undefined) this.#roomyMajorCount++;
-    else if (++this.#majorCount === majorCountMax) this.#giveRoom();
+    if (kind === "major") this.#countMajor(atMs);
+    else if (++this.#minorCount === minorCountMax) this.#ports.allowYoungGrowth(true);
   }
 
-  #giveRoom(): void {
-    if (this.#ports.giveOldRoom === undefined) return;
-    this.#ports.giveOldRoom(true);
-    this.#beginPeriod();
+  #countMajor(atMs: number): void {
+    this.#majorsMs.push(atMs);
+    const spanMs = atMs - (this.#majorsMs.shift() as number);
+    const room = [largeRoom, mediumRoom].find(({ withinMs }) => spanMs < withinMs);
+    if (room !== undefined && room.percent > (this.#period?.room.percent ?? 0)) this.#giveRoom(room);
+    else if (this.#period !== undefined) this.#period.majorCount++;
   }
 
-  #beginPeriod(): void {
-    this.#roomyMajorCount = 0;
-    this.#ports.setTimer(calmMs, () => {
-      if ((this.#roomyMajorCount ?? 0) >= majorCountMax) return this.#beginPeriod();
-      this.#roomyMajorCount = undefined;
-      this.#ports.giveOldRoom?.(false);
+  #giveRoom(room: Room): void {
+    const { giveOldRoom, setTimer } = this.#ports;
+    if (giveOldRoom === undefined) return;
+    if (room !== this.#period?.room) giveOldRoom(room.percent);
+    const period = { room, majorCount: 0 };
+    this.#period = period;
+    setTimer(room.periodMs, () => {
+      if (period !== this.#period) return;
+      if (period.majorCount >= majorCountMax) return this.#giveRoom(room);
+      this.#period = undefined;
+      giveOldRoom(undefined);
     });
   }
 }
@@ -83,15 +96,14 @@ export class HeapGrowth {
 /** For the rest of the process's life, which it does not prolong. */
 export function controlHeapGrowth(heap: Heap, memoryBytes: number): void {
   if (v8Major === undefined) return;
-  const mayGiveRoom = v8Major <= v8MajorMax && memoryBytes >= memoryBytesMin;
-  const giveOldRoom = (hasRoom: boolean): void => {
-    setV8Flags([`--heap-growing-percent=${hasRoom ? roomyPercent : calmPercent}`]);
+  const giveOldRoom = (percent: number | undefined): void => {
+    setV8Flags([`--heap-growing-percent=${percent ?? calmPercent}`]);
     // V8 sets its next limit only at a full collection, and malloc would keep the memory of the garbage until then.
-    if (!hasRoom && heap.measure().objectBytes <= collectedBytesMax) heap.collect();
+    if (percent === undefined && heap.measure().objectBytes <= collectedBytesMax) heap.collect();
   };
   const growth = new HeapGrowth({
     allowYoungGrowth: (isAllowed) => heap.allowYoungGrowth(isAllowed),
-    giveOldRoom: mayGiveRoom ? giveOldRoom : undefined,
+    giveOldRoom: memoryBytes >= memoryBytesMin ? giveOldRoom : undefined,
     setTimer: (delayMs, callback) => void setTimeout(callback, delayMs).unref(),
   });
   growth.start();
