@@ -75,6 +75,8 @@ export class BufferedBackend implements Backend {
   readonly #longRows: LongRows;
   readonly #deletions: DeletionLimit;
   readonly #scratch = new Uint8Array(18);
+  /** The key of a put lacks the tombstone's mark. */
+  readonly #putKey = this.#scratch.subarray(0, 17);
   readonly #pools = makePools();
   #current = new Generation(keyTable, this.#pools);
   /** What the commit under way will make durable, unless it was begun within an entry. */
@@ -367,8 +369,8 @@ export class BufferedBackend implements Backend {
       const value = generation.getRecord(main, sub, tombstone);
       if (value !== undefined) return value ?? undefined;
     }
-    const keySize = writeRevisionKey(this.#scratch, main, sub, tombstone);
-    return this.#database.get(keyTable, this.#scratch.subarray(0, keySize));
+    writeRevisionKey(this.#scratch, main, sub, tombstone);
+    return this.#database.get(keyTable, tombstone ? this.#scratch : this.#putKey);
   }
 
   #setRow(table: number, key: Uint8Array, value: Uint8Array | undefined): void {
