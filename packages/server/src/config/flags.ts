@@ -320,7 +320,7 @@ export const flags = {
   "max-connections-per-address": { kind: "uint", default: "0", file: "max-connections-per-address", support: "full", group: "etcd-ts",
     help: "Client connections from one IP address; more are closed at once. 0 sets no limit: thousands of clients may share an address." },
   "max-wal-bytes": { kind: "uint", default: "0", file: "max-wal-bytes", support: "full", group: "etcd-ts",
-    help: "Largest size of the write-ahead log, including what a leader keeps for lagging followers; at least 320 MB. 0 means 1 GB, or more if --max-wals keeps more." },
+    help: "Largest size of the write-ahead log, including what a leader keeps for lagging followers; at least 320 MB. 0 means 1 GB, or more if --max-wals keeps more, or up to the size of the database while a follower catches up." },
   "audit-log": { kind: "string", default: "", file: "audit-log", support: "full", group: "etcd-ts",
     help: "Audit log file, with one JSON line per call: user, operation, keys, client address and result. stderr writes to standard error. Empty disables it." },
   "backup-dir": { kind: "string", default: "", file: "backup-dir", support: "full", group: "etcd-ts",

@@ -114,3 +114,31 @@ test("a failure to release the segments before a received snapshot stops the mem
   await settle();
   expect(calls).toEqual(["Error: EIO"]);
 });
+
+test("the WAL may exceed its usual limit during a snapshot and while that follower advances, but not once it is down", async () => {
+  let follower = 0;
+  let limit = 0;
+  const options = { catchupEntries: 10, followerIndexes: () => [follower], catchUpWalBytesMax: () => 8e9 };
+  const { keeper, apply, clock, wal, log } = setUp(options);
+  wal.purge = async (_, { bytesMax }) => {
+    limit = bytesMax;
+    return 0;
+  };
+  const limitAfter = async (minutes, eachMinute = () => {}) => {
+    for (let i = 0; i < minutes; i++) {
+      eachMinute();
+      await clock.advance(60_000);
+      await settle();
+    }
+    return limit;
+  };
+  await apply(70, 1e6);
+  expect(await limitAfter(5)).toBe(1e9);
+  const release = keeper.hold();
+  expect(await limitAfter(5)).toBe(8e9);
+  release();
+  expect(await limitAfter(5, () => follower++)).toBe(8e9);
+  expect(await limitAfter(5)).toBe(1e9);
+  follower = log.lastIndex();
+  expect(await limitAfter(1)).toBe(1e9);
+});

@@ -37,6 +37,8 @@ export interface LogKeeperOptions {
   readonly maxWals: number;
   /** The maximum size of the WAL in bytes; may be Infinity. */
   readonly walBytesMax: number;
+  /** What the WAL may take instead, if that is more, while a follower gets a snapshot or is catching up. */
+  catchUpWalBytesMax?(): number;
   /** The approximate limit on the bytes of applied entries that are kept in memory for a member that lacks them. */
   readonly memoryBytesMax: number;
   /** Whether followers can get entries from the WAL. If not, a hold keeps any number of them in memory. */
@@ -65,6 +67,8 @@ const spareBytesMax = 4 << 20;
 const defaultWalBytesMax = 1_000_000_000;
 const inPlaceIntervalMs = 1000;
 const purgeIntervalMs = 30_000;
+/** A follower that has taken no entry for so long is not catching up. Installing a large snapshot can take a minute. */
+const catchUpPauseMsMax = 120_000;
 /** Half a segment, so that a restart reads two segments at most. */
 const snapshotBytesMax = 32_000_000;
 /**
@@ -114,6 +118,9 @@ export class LogKeeper {
   #releasing: Promise<unknown> | undefined;
   /** While a snapshot is being sent to a follower, the entries after it must be kept. */
   #holds = 0;
+  /** The followers' indexes at the last purge. */
+  #followerIndexes: readonly number[] = [];
+  #catchingUpAtMs = Number.NEGATIVE_INFINITY;
   #purgeTimer: Timer | undefined;
   #checkedAtMs = 0;
   #purging = false;
@@ -302,15 +309,30 @@ export class LogKeeper {
   #purge(): void {
     this.#purgeAgain = this.#purging;
     if (this.#purging || this.#stopped) return;
-    const { clock, walBytesMax, followerIndexes, catchUpBytesMax } = this.#options;
+    const { clock, followerIndexes, catchUpBytesMax } = this.#options;
     this.#purging = true;
     this.#purgeTimer?.cancel();
-    const retention = { bytesMax: walBytesMax, neededIndexes: followerIndexes(), neededBytesMax: catchUpBytesMax() };
+    const neededIndexes = followerIndexes();
+    const retention = { bytesMax: this.#walBytesMax(neededIndexes), neededIndexes, neededBytesMax: catchUpBytesMax() };
     void this.#purgeTo(retention).then(() => {
       this.#purging = false;
       if (this.#purgeAgain) this.#purge();
       else if (!this.#stopped) this.#purgeTimer = clock.setTimer(purgeIntervalMs, () => this.#purge());
     });
+  }
+
+  /**
+   * While a large database is sent, more may be written than the usual limit keeps. The follower would then need one snapshot
+   * after another. A follower that is down does not raise the limit, because its index stays the same.
+   */
+  #walBytesMax(followerIndexes: readonly number[]): number {
+    const { clock, log, walBytesMax, catchUpWalBytesMax } = this.#options;
+    const isCatchingUp = (index: number): boolean =>
+      index < log.firstIndex() - 1 && !this.#followerIndexes.includes(index);
+    if (this.isHeld || followerIndexes.some(isCatchingUp)) this.#catchingUpAtMs = clock.now();
+    this.#followerIndexes = followerIndexes;
+    if (clock.now() - this.#catchingUpAtMs > catchUpPauseMsMax) return walBytesMax;
+    return Math.max(walBytesMax, catchUpWalBytesMax?.() ?? 0);
   }
 
   #purgeTo(retention: Retention): Promise<void> {

@@ -33,6 +33,9 @@ export class LogRetention {
         catchupEntries: settings.snapshotCatchupEntries,
         maxWals: settings.maxWals,
         walBytesMax,
+        // With half of what is still free, the WAL leaves two thirds of the space that it found.
+        catchUpWalBytesMax: () =>
+          settings.maxWalBytes ? 0 : Math.min(ports.backend().sizeInUseBytes(), (wal.freeBytes() ?? 0) / 2),
         readsWal: limit !== 0,
         followerIndexes: () =>
           raft.status().progress.map(({ state, match, next }) => (state === "replicate" ? match : next - 1)),
