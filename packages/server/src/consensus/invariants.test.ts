@@ -7,7 +7,8 @@ import { createMessage, MemoryStorage, type Message, MessageType, noLimit, RawNo
 import { expect, test } from "vitest";
 import { FakeClock, settle } from "../peers/testing/fake-clock.js";
 import { noPacing } from "./pacing.js";
-import { type LogWriter, RaftLoop } from "./raft-loop.js";
+import { RaftLoop } from "./raft-loop.js";
+import type { LogWriter } from "./wal-queue.js";
 
 const confState = { voters: [1n, 2n, 3n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 const entry = (index: number, term = 1) => ({ type: 0, term, index, data: undefined }) as const;

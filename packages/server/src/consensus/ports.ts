@@ -92,7 +92,7 @@ export interface ConsensusPorts {
   watcherCount(): number;
   /** Whether there is a watcher, or a serializable read has come within so many milliseconds. */
   isObserved(withinMs: number): boolean;
-  /** See `RaftLoopEvents.isDiskBusy`. */
+  /** See `WalQueueEvents.isDiskBusy`. */
   isDiskBusy(): boolean;
   /** The member cannot go on. */
   failed(error: Error): void;

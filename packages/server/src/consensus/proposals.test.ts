@@ -2,8 +2,9 @@ import { InternalField } from "@etcd-ts/api";
 import type { ConfChange, StepRefusal } from "@etcd-ts/raft";
 import { beforeEach, expect, test } from "vitest";
 import type { Clock } from "../env.js";
+import type { PendingProposal } from "./proposal-queue.js";
 import { Proposals } from "./proposals.js";
-import type { PendingProposal, RaftLoop } from "./raft-loop.js";
+import type { RaftLoop } from "./raft-loop.js";
 import { RequestIds } from "./request-ids.js";
 
 const dropped: StepRefusal = { kind: "proposal-dropped", message: "raft proposal dropped" } as unknown as StepRefusal;

@@ -25,7 +25,8 @@ import { forgotten, refusedEarlier, type WriteResult } from "../retries/results.
 import { sizeInEntry, writeToEntry } from "../retries/write-id.js";
 import { waitLimits } from "../scheduler/limits.js";
 import type { ConfChangeOutcome } from "./applier.js";
-import type { PendingProposal, RaftLoop } from "./raft-loop.js";
+import type { PendingProposal } from "./proposal-queue.js";
+import type { RaftLoop } from "./raft-loop.js";
 import type { RequestIds } from "./request-ids.js";
 import { SlabAllocator } from "./slab.js";
 import { type Waiter, Waiters } from "./waiters.js";

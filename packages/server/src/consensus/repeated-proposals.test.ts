@@ -4,8 +4,9 @@ import { InternalField } from "@etcd-ts/api";
 import { expect, test } from "vitest";
 import type { Clock } from "../env.js";
 import { forgotten } from "../retries/results.js";
+import type { PendingProposal } from "./proposal-queue.js";
 import { Proposals, type Writer } from "./proposals.js";
-import type { PendingProposal, RaftLoop } from "./raft-loop.js";
+import type { RaftLoop } from "./raft-loop.js";
 import { RequestIds } from "./request-ids.js";
 
 /** A put has left in term 1. */

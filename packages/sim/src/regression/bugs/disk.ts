@@ -15,7 +15,7 @@ export const diskBugs: readonly Bug[] = [
   {
     name: "write-finished-early",
     history: "etcd 14370: the responses to a write are sent when it begins instead of when it is synced",
-    file: "server/src/consensus/raft-loop.ts",
+    file: "server/src/consensus/wal-queue.ts",
     find: "this.#write(work).then(",
     replace: "this.#finishWrite(work); this.#write(work).then(",
     replay: {
