@@ -275,7 +275,10 @@ export type Encode = (target: Uint8Array, offset: number) => number;
 
 export interface ServedBody {
   write(bytes: Uint8Array): boolean;
-  /** @internal As `write`, but the body provides the memory. `encode` is called once, before this returns. */
+  /**
+   * @internal As `write`, but the body provides the memory. `encode` is called once, before this returns. A response to an
+   * HTTP/1.0 proxy lacks it, and so does a network that a program has given to `startMember`.
+   */
   writeEncoded?: ((sizeBytesMax: number, encode: Encode) => boolean) | undefined;
   onDrain(callback: () => void): void;
   onClose(callback: () => void): void;

@@ -43,6 +43,7 @@ export type {
   Bcrypt,
   Clock,
   Digest,
+  Encode,
   Listener,
   LogFields,
   LogLevel,

@@ -8,7 +8,9 @@
  * arrives any more, and neither end is told.
  */
 
+import { assert } from "@etcd-ts/api";
 import type {
+  Encode,
   Listener,
   Network,
   PeerStream,
@@ -382,13 +384,15 @@ class Stream {
   }
 
   sending(silenceMsMax: number): ServedBody {
+    const write = (bytes: Uint8Array): boolean => {
+      const wasBlocked = this.#blocked;
+      const isTaken = this.#write(bytes.slice());
+      if (!isTaken && !wasBlocked) this.#watchTaking(silenceMsMax);
+      return isTaken;
+    };
     return {
-      write: (bytes) => {
-        const wasBlocked = this.#blocked;
-        const isTaken = this.#write(bytes.slice());
-        if (!isTaken && !wasBlocked) this.#watchTaking(silenceMsMax);
-        return isTaken;
-      },
+      write,
+      writeEncoded: (sizeBytesMax, encode) => write(encoded(sizeBytesMax, encode)),
       onDrain: (callback) => {
         this.#onDrain = callback;
       },
@@ -487,6 +491,16 @@ class Stream {
       else this.#early.push(action);
     });
   }
+}
+
+/** As on a real connection, the encoder gets memory that is not zeroed, and begins behind the head of a chunk. */
+function encoded(sizeBytesMax: number, encode: Encode): Uint8Array {
+  const offset = 10;
+  const target = new Uint8Array(offset + sizeBytesMax).fill(0xa5);
+  const end = encode(target, offset);
+  assert(end > offset, "an empty chunk would end the body");
+  assert(end <= target.length, "the data have no more than their announced size");
+  return target.subarray(offset, end);
 }
 
 function servedRequest(

@@ -7,4 +7,5 @@ export type { DetachedHash, HeldState } from "./mvcc/detached-hash.js";
 export { KeyIndex } from "./mvcc/key-index.js";
 export { decodeRecord, encodeTombstone, type StoredRecord } from "./records/record.js";
 export { RecordHead } from "./records/record-head.js";
+export { SlabAllocator } from "./slab.js";
 export { decodeTxnStart } from "./txn/large-txn.js";

@@ -18,6 +18,7 @@ import { encodeInternalRequest, type InternalField, sizeInternalRequest } from "
 import type { WriteId } from "@etcd-ts/api/internal";
 import type { ConfChange } from "@etcd-ts/raft";
 import type { Outcome, Sender } from "@etcd-ts/store";
+import { SlabAllocator } from "@etcd-ts/store/internal";
 import type { Clock } from "../env.js";
 import { deadlineExceeded, proposalDropped, type Refusal } from "../refusal.js";
 import { type AppliedWrite, conflictOf } from "../retries/deduplicator.js";
@@ -28,7 +29,6 @@ import type { ConfChangeOutcome } from "./applier.js";
 import type { PendingProposal } from "./proposal-queue.js";
 import type { RaftLoop } from "./raft-loop.js";
 import type { RequestIds } from "./request-ids.js";
-import { SlabAllocator } from "./slab.js";
 import { type Waiter, Waiters } from "./waiters.js";
 
 /** The result of applying a proposal, or the reason why there is no result. */

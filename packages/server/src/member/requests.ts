@@ -12,9 +12,8 @@
 import type { Reason } from "@etcd-ts/api";
 import type { ByteBudget } from "@etcd-ts/grpc/internal";
 import type { Access, AuthPort, Budget, Lessor, Outcome, Refused, SlicedRead, Task } from "@etcd-ts/store";
-import { Fetches } from "@etcd-ts/store/internal";
+import { Fetches, SlabAllocator } from "@etcd-ts/store/internal";
 import type { ReadDone } from "../consensus/read-index.js";
-import { SlabAllocator } from "../consensus/slab.js";
 import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import type { ReadTimes, ReadType } from "../metrics/read-times.js";

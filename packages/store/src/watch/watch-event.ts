@@ -6,7 +6,7 @@
 
 import { assert, emptyBytes, latin1FromBytes, sizeNumber, writeNumber } from "@etcd-ts/api";
 import { decodeRecord, encodeChunk, recordKey, recordOfChunk, sizeChunk } from "../records/record.js";
-import type { EventSlab } from "./event-slab.js";
+import type { SlabAllocator } from "../slab.js";
 import type { Change, WatchSource } from "./source.js";
 
 const eventsTag = 0x5a;
@@ -42,7 +42,7 @@ export class WatchEvent {
   }
 
   /** An event of the revision being published. */
-  static ofChange(change: Change, revision: number, slab: EventSlab): WatchEvent {
+  static ofChange(change: Change, revision: number, slab: SlabAllocator): WatchEvent {
     const { key, tombstone, createRevision, record } = change;
     assert(record[0] === kvTag, "the record of a change is a field of an event");
     const typeSize = tombstone ? 2 : 0;
@@ -57,7 +57,10 @@ export class WatchEvent {
   }
 
   /** An event read back from a row of the store. `key` is the row's key. */
-  static ofRow(row: { main: number; key: string; tombstone: boolean; value: Uint8Array }, slab: EventSlab): WatchEvent {
+  static ofRow(
+    row: { main: number; key: string; tombstone: boolean; value: Uint8Array },
+    slab: SlabAllocator,
+  ): WatchEvent {
     const { main: revision, key, tombstone, value } = row;
     if (tombstone) {
       const record = encodeChunk(key, emptyBytes, { createRevision: 0, modRevision: revision, version: 0, lease: 0n });
@@ -72,7 +75,7 @@ export class WatchEvent {
    * Makes the form with prev_kv, from the store as it is now; must precede the use of that form. A put that created its
    * key has none, and neither has an event whose predecessor was compacted.
    */
-  loadPrevious(source: WatchSource, slab: EventSlab): void {
+  loadPrevious(source: WatchSource, slab: SlabAllocator): void {
     if (this.#bytesWithPrevious !== undefined) return;
     const previous = this.#findPrevious(source);
     if (previous === undefined) {
@@ -122,8 +125,8 @@ interface Element {
 }
 
 /** Reserves an element for a message of this size and writes its tag and length. */
-function openElement(messageSize: number, slab: EventSlab): Element {
-  const bytes = slab.take(1 + sizeNumber(messageSize) + messageSize);
+function openElement(messageSize: number, slab: SlabAllocator): Element {
+  const bytes = slab.allocate(1 + sizeNumber(messageSize) + messageSize);
   bytes[0] = eventsTag;
   return { bytes, messageStart: writeNumber(bytes, 1, messageSize) };
 }

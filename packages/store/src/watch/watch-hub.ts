@@ -21,10 +21,11 @@
 import { assert } from "@etcd-ts/api";
 import { DeadlineHeap } from "../deadline-heap.js";
 import type { Fetches } from "../fetches.js";
+import { SlabAllocator } from "../slab.js";
 import { CatchUpFetcher, wantsPrevious } from "./catch-up-fetcher.js";
 import { CatchUpQueue } from "./catch-up-queue.js";
-import { EventSlab } from "./event-slab.js";
 import {
+  eventSlabBytes,
   longKeyBytesOf,
   packedBytesMin,
   streamBytesMax,
@@ -75,7 +76,7 @@ export class WatchHub {
   #watcherCount = 0;
   #longKeyBytes = 0;
   #eventsTotal = 0;
-  #slab = new EventSlab();
+  readonly #slab = new SlabAllocator(eventSlabBytes);
   #fetcher: CatchUpFetcher | undefined;
 
   constructor(source: WatchSource, options?: WatchHubOptions) {

@@ -1,11 +1,10 @@
-/** The first slab is the full size divided by this, because a member may make few proposals. Later slabs grow. */
+/** The first slab is the full size divided by this, because little may ever be needed. Later slabs grow. */
 const firstSlabShare = 64;
 const slabGrowth = 4;
 
 /**
- * Hands out byte arrays cut from larger buffers: a buffer of its own for every small request costs more than the
- * request. A slab lives as long as any array cut from it, so the arrays should have similar lifetimes. Proposals do,
- * because the log drops them in order.
+ * Hands out byte arrays cut from larger buffers: a buffer of its own for every small proposal or event costs more
+ * than its contents. A slab lives as long as any array cut from it, so the arrays should have similar lifetimes.
  */
 export class SlabAllocator {
   readonly #slabBytes: number;
@@ -20,7 +19,7 @@ export class SlabAllocator {
 
   /** Returns zeroed bytes that the caller owns. */
   allocate(sizeBytes: number): Uint8Array {
-    // A large request would waste the rest of a slab.
+    // A large array would waste the rest of a slab.
     if (sizeBytes * 4 > this.#slabBytes) return new Uint8Array(sizeBytes);
     if (this.#used + sizeBytes > this.#slab.length) {
       this.#slab = new Uint8Array(Math.max(this.#nextBytes, sizeBytes));
