@@ -85,3 +85,15 @@ test("a heartbeat tells a follower up to which index all members have the log", 
   leader.receive(appResp, { from: 3n, index: 2 });
   expect(told()).toBe(2);
 });
+
+test("a follower whose commits are held gets entries at once, and the commit index with `sendHeld`", () => {
+  const leader = leaderOf(2);
+  leader.node.hold(2n, "commits");
+  for (const index of [2, 3]) {
+    leader.node.propose(bytesOf("w"));
+    expect(leader.work()).toMatchObject([{ entries: [{ index }], commit: 1 }]);
+    expect(leader.receive(appResp, { index })).toEqual([]);
+  }
+  leader.node.sendHeld(2n);
+  expect(leader.work()).toMatchObject([{ entries: [], commit: 3 }]);
+});

@@ -20,8 +20,6 @@ class Leader {
   readonly raft: RawNode;
   readonly pacing: Pacing;
   readonly #sent: string[] = [];
-  /** The commit index in the last append to each follower. */
-  readonly toldCommits = new Map<bigint, number>();
   /** The last entry that each follower was sent. */
   readonly #reached = new Map<bigint, number>();
 
@@ -71,10 +69,9 @@ class Leader {
     while (this.raft.hasReady()) {
       const ready = this.raft.ready();
       this.#storage.append(ready.entries);
-      for (const { type, to, index, entries, commit } of ready.messages) {
+      for (const { type, to, index, entries } of ready.messages) {
         if (type !== MessageType.app) continue;
         this.#sent.push(`${to}:${entries.length}`);
-        this.toldCommits.set(to, commit);
         this.#reached.set(to, index + entries.length);
       }
       this.raft.advance();
@@ -88,7 +85,7 @@ const asEtcd = "2:1 3:1 2:0 3:0";
 function pacingLeader(): Leader {
   const leader = new Leader();
   expect(leader.write(9)).toBe(asEtcd);
-  expect(leader.write(3)).toBe("2:1");
+  expect(leader.write(3)).toBe("2:1 2:0");
   return leader;
 }
 
@@ -103,31 +100,19 @@ test("nothing is held while commits are far apart, or come in short bursts", () 
 
 test.each([
   [[], asEtcd],
-  [[2n], "2:1 3:1 3:0"],
+  [[2n], asEtcd],
   [[3n], "2:1 2:0"],
 ])("only of quiet followers is anything held: %s", (quiet, sent) => {
   expect(new Leader(quiet).write(20)).toBe(sent);
 });
 
-test("a follower of the quorum hears of commits at the end of a period, or as soon as it asks for something", () => {
-  const leader = pacingLeader();
-  const untold = (): number => leader.raft.committed - (leader.toldCommits.get(2n) ?? 0);
-  expect(untold()).toBe(3);
-  vi.advanceTimersByTime(heldMsMax);
-  expect(untold()).toBe(0);
-  leader.write(2);
-  expect(untold()).toBe(2);
-  leader.pacing.heard(createMessage({ type: MessageType.readIndex, from: 2n }));
-  expect(untold()).toBe(0);
-});
-
 test("all that is held leaves at the end of each period, and a period without commits is the last", () => {
   const leader = pacingLeader();
   vi.advanceTimersByTime(heldMsMax);
-  expect(leader.sent()).toBe("2:0 3:3");
-  expect(leader.write(2)).toBe("2:1");
+  expect(leader.sent()).toBe("3:3");
+  expect(leader.write(2)).toBe("2:1 2:0");
   vi.advanceTimersByTime(2 * heldMsMax);
-  expect([leader.sent(), vi.getTimerCount()]).toEqual(["2:0 3:2", 0]);
+  expect([leader.sent(), vi.getTimerCount()]).toEqual(["3:2", 0]);
   expect(leader.write()).toBe(asEtcd);
 });
 
@@ -139,7 +124,7 @@ test("when the follower of the quorum fails, one write waits for the period's en
   expect(leader.raft.committed).toBe(committed);
   vi.advanceTimersByTime(heldMsMax);
   leader.acknowledge(answering);
-  expect(leader.write(30, { answering })).toBe("3:1");
+  expect(leader.write(30, { answering })).toBe("3:1 3:0");
   expect(leader.raft.committed).toBe(committed + 31);
 });
 
@@ -147,7 +132,7 @@ test("a spare that is the quicker one now and then stays the spare", () => {
   const leader = pacingLeader();
   leader.pacing.release();
   expect(leader.write(5, { answering: [3n, 2n] })).toBe(asEtcd);
-  expect(leader.write(2)).toBe("2:1");
+  expect(leader.write(2)).toBe("2:1 2:0");
 });
 
 test.each([
@@ -157,8 +142,8 @@ test.each([
 ])("a spare that %s is sent all at once", (_, type) => {
   const leader = pacingLeader();
   leader.pacing.heard(createMessage({ type, from: 3n }));
-  expect(leader.sent()).toBe("2:0 3:3");
-  expect(leader.write(20)).toBe("2:1 3:1 3:0");
+  expect(leader.sent()).toBe("3:3");
+  expect(leader.write(20)).toBe(asEtcd);
 });
 
 test("a probe is not held", () => {

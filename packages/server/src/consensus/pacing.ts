@@ -1,7 +1,7 @@
 /**
  * Follower pacing: while commits follow each other closely, a leader sends fewer messages. The followers in its quorum
- * get entries at once, but the commit index only once per period. The others, the paced followers, also get their
- * entries once per period, which costs them one wake-up and one sync for many writes.
+ * get entries at once. The others, the paced followers, get theirs once per period, which costs them one wake-up and one
+ * sync for many writes.
  *
  * Clients of such a follower would see a write up to a period later, so only followers without clients are paced. Each
  * reports that in its heartbeat responses. Go members never do, and get everything at once.
@@ -81,8 +81,7 @@ export class Pacing {
   readonly #ports: PacingPorts;
   readonly #heldMsMax: number;
   readonly #quiet = new Set<NodeId>();
-  /** The followers from which anything is held back, and those among them that the quorum does not need. */
-  #held: NodeId[] = [];
+  /** The quiet followers that the quorum does not need. */
   #paced: NodeId[] = [];
   /** Commits in a row for which one of the last paced followers was needed. */
   #upsets = 0;
@@ -128,14 +127,14 @@ export class Pacing {
   /** Sends all that is held, and goes on holding. */
   sendHeld(): void {
     if (this.#timer === undefined) return;
-    for (const id of this.#held) this.#ports.raft.sendHeld(id);
+    for (const id of this.#paced) this.#ports.raft.sendHeld(id);
     this.#ports.released();
   }
 
   /** Sends all that is held, and holds nothing until commits follow each other closely again. */
   release(): void {
     if (this.#timer === undefined) return;
-    for (const id of this.#held) this.#ports.raft.hold(id, "nothing");
+    for (const id of this.#paced) this.#ports.raft.hold(id, "nothing");
     this.sendHeld();
     this.#timer.cancel();
     this.#timer = undefined;
@@ -157,8 +156,7 @@ export class Pacing {
     if (!this.#paced.every((id) => paced.includes(id)) && ++this.#upsets < upsetsMin) return;
     this.#upsets = 0;
     this.#paced = paced;
-    this.#held = quiet.map(({ id }) => id);
-    for (const id of this.#held) raft.hold(id, this.#paced.includes(id) ? "appends" : "commits");
+    for (const id of paced) raft.hold(id, "appends");
     this.#beginPeriod();
   }
 
