@@ -21,10 +21,10 @@ import { LeaderRemoval } from "./leader-removal.js";
 import { LeaderSilence } from "./leader-silence.js";
 import { Leadership } from "./leadership.js";
 import { LogRetention } from "./log-retention.js";
-import { ClientActivity } from "./pacing.js";
 import { PendingRevocations } from "./pending-revocations.js";
 import type { ConsensusParts, ConsensusPorts } from "./ports.js";
 import { type ProposalDone, Proposals, type Writer } from "./proposals.js";
+import { isQuiet } from "./quiet.js";
 import { RaftLoop } from "./raft-loop.js";
 import { type ReadDone, ReadIndexLoop } from "./read-index.js";
 import { RequestIds } from "./request-ids.js";
@@ -58,7 +58,6 @@ export class Consensus {
   readonly #removal: LeaderRemoval;
   readonly #times: OperationTimes;
   readonly #timeline = new Timeline();
-  readonly #clientActivity: ClientActivity;
   #committedIndex: number;
   #eventsBefore = 0;
   #leaderlessAtMs = Number.NEGATIVE_INFINITY;
@@ -68,7 +67,6 @@ export class Consensus {
     this.#ports = ports;
     this.ids = new RequestIds(parts.memberId, parts.clock.wallTime(), parts.random);
     this.#times = new OperationTimes(parts.metrics);
-    this.#clientActivity = new ClientActivity(parts.settings.pacing);
     this.#committedIndex = parts.log.firstIndex() - 1;
     this.#loop = this.#makeLoop();
     this.applier = this.#makeApplier();
@@ -298,6 +296,8 @@ export class Consensus {
     const { raft, log, wal, clock, logger, settings } = this.#parts;
     const ports = this.#ports;
     const { heldMsMax, quietAfterMs } = settings.pacing;
+    const { watcherCount, msSinceSerializableRead } = ports;
+    const clients = { watcherCount, msSinceSerializableRead, proposalCount: () => this.#proposals.count };
     return new RaftLoop({
       raft,
       log,
@@ -325,7 +325,7 @@ export class Consensus {
         snapshotPersisted: (snapshot, installed) => ports.install(snapshot, installed),
         send: (messages) => ports.send(this.#campaigns.failover.marked(messages)),
         holdsProposals: () => this.#campaigns.failover.holdsProposals || this.#removal.isLeaving,
-        isAwaited: () => heldMsMax === 0 || this.#proposals.count > 0 || ports.isObserved(quietAfterMs),
+        isQuiet: () => heldMsMax > 0 && isQuiet(clients, quietAfterMs),
         bindsProposals: (leader) => ports.supportsRetries(leader) === true,
         forwarding: (proposals) => this.#proposals.forwarding(proposals),
         appending: (from, proposals) => this.retries.screen(from, proposals),
@@ -489,8 +489,6 @@ export class Consensus {
     this.#proposals.tick(now, this.#leaderlessAtMs);
     this.retries.tick(now);
     this.#retention.tick(now);
-    const { clientReceivedBytes } = this.#parts.metrics;
-    this.#loop.hasClients = this.#clientActivity.hasClients(this.#ports.watcherCount(), clientReceivedBytes, now);
     this.#ports.ticked(now);
   }
 

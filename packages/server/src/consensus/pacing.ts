@@ -1,61 +1,31 @@
 /**
- * Follower pacing: while commits follow each other closely, a leader sends fewer messages. The followers in its quorum
- * get entries at once. The others, the paced followers, get theirs once per period, which costs them one wake-up and one
- * sync for many writes.
+ * What a leader holds back from quiet followers (quiet.ts) while commits follow each other closely:
+ * - A commit notice, which is an append without entries, waits for the next append. That saves both members a wake-up.
+ * - The paced followers, which the quorum does not need, get their entries once per period. That costs them one wake-up
+ *   and one sync for many writes.
  *
- * Clients of such a follower would see a write up to a period later, so only followers without clients are paced. Each
- * reports that in its heartbeat responses. Go members never do, and get everything at once.
- *
- * Nothing is held beyond the end of a period, which bounds the delay when a follower in the quorum fails.
+ * All that is held leaves at the end of the period, which bounds the delay when a follower in the quorum fails.
  * See docs/internals/peer-messages.md.
  */
 
 import { type Message, MessageType, type NodeId, type RawNode } from "@etcd-ts/raft";
 import type { Clock, Timer } from "../env.js";
+import { hasQuietMark } from "./quiet.js";
 
 export interface PacingLimits {
   /** The length of a period, in milliseconds; 0 = nothing is ever held. */
   readonly heldMsMax: number;
   /**
-   * A member without watchers counts as having no clients this many milliseconds after the last client message. 0 means
-   * always, and Infinity never.
+   * For this many milliseconds, a follower is not quiet after a serializable read, and is not paced after a request to the
+   * leader. With 0, watchers do not count either. With Infinity, the member is never quiet.
    */
   readonly quietAfterMs: number;
 }
 
 export const pacingLimits: PacingLimits = { heldMsMax: 10, quietAfterMs: 1000 };
 
-/** As leader the member paces nobody, and as follower it never reports that it has no clients. */
+/** As leader the member paces nobody, and as follower it is never quiet. */
 export const noPacing: PacingLimits = { heldMsMax: 0, quietAfterMs: Number.POSITIVE_INFINITY };
-
-/**
- * The `index` of a heartbeat response that means "this member has no clients". Raft neither sets nor reads that field.
- */
-const quietSign = 1;
-
-/** Marks a heartbeat response as coming from a member without clients. */
-export function quietResponse(response: Message): Message {
-  return { ...response, index: quietSign };
-}
-
-/** Whether clients wait for what this member applies. */
-export class ClientActivity {
-  readonly #quietAfterMs: number;
-  #receivedBytes = 0;
-  #heardAtMs = Number.NEGATIVE_INFINITY;
-
-  constructor({ quietAfterMs }: PacingLimits) {
-    this.#quietAfterMs = quietAfterMs;
-  }
-
-  /** To be called at each tick. `receivedBytes` is the total size of client messages since the start. */
-  hasClients(watchers: number, receivedBytes: number, nowMs: number): boolean {
-    if (this.#quietAfterMs === Number.POSITIVE_INFINITY) return true;
-    if (receivedBytes !== this.#receivedBytes) this.#heardAtMs = nowMs;
-    this.#receivedBytes = receivedBytes;
-    return this.#quietAfterMs > 0 && (watchers > 0 || nowMs - this.#heardAtMs < this.#quietAfterMs);
-  }
-}
 
 /**
  * Commits count as frequent if a period has this many. With a slower disk or network it is better to send to all
@@ -75,97 +45,183 @@ export interface PacingPorts {
   readonly clock: Pick<Clock, "now" | "setTimer">;
   /** Raft may have messages to send. */
   released(): void;
+  /** Sends notices that no append has replaced in time. */
+  send(notices: readonly Message[]): void;
+}
+
+interface Follower {
+  isQuiet: boolean;
+  /** Whether it is quiet and has made no recent request. The next request would have to wait for the held entries. */
+  mayBePaced: boolean;
+  requestedAtMs: number;
 }
 
 export class Pacing {
   readonly #ports: PacingPorts;
-  readonly #heldMsMax: number;
-  readonly #quiet = new Set<NodeId>();
-  /** The quiet followers that the quorum does not need. */
+  readonly #limits: PacingLimits;
+  readonly #followers = new Map<NodeId, Follower>();
+  /** The number of followers that may be paced. */
+  #candidateCount = 0;
+  readonly #notices = new Map<NodeId, Message>();
+  /** Whether the next messages announce a commit that followed closely on the one before. */
+  #mayHoldNotices = false;
+  #isPacing = false;
+  /** The followers that are paced, or were paced last. */
   #paced: NodeId[] = [];
   /** Commits in a row for which one of the last paced followers was needed. */
   #upsets = 0;
   /** Commits since the period began. */
   #commits = 0;
-  /** While nothing is held: the number of recent frequent commits, and the time of the last commit. */
+  /** The number of recent frequent commits. */
   #streak = 0;
   #committedAtMs = Number.NEGATIVE_INFINITY;
-  /** Ends the period; runs while anything is held. */
+  /** Ends the period. It runs during pacing, and while a notice is held. */
   #timer: Timer | undefined;
 
-  constructor(ports: PacingPorts, { heldMsMax }: PacingLimits) {
+  constructor(ports: PacingPorts, limits: PacingLimits) {
     this.#ports = ports;
-    this.#heldMsMax = heldMsMax;
+    this.#limits = limits;
   }
 
-  /** Called with a follower's heartbeat response, or with another message that shows that it has clients. */
-  heard({ type, from, index }: Message): void {
-    if (type !== MessageType.heartbeatResp || index !== quietSign) {
-      if (this.#quiet.delete(from)) this.release();
-    } else if (!this.#quiet.has(from)) {
-      this.#quiet.add(from);
-      // End the current holds, so that this follower is considered when the paced followers are next chosen.
-      this.release();
+  /** Called with each response to an append that Raft has taken. */
+  acknowledged(response: Message): void {
+    const { from } = response;
+    let follower = this.#followers.get(from);
+    if (follower === undefined) {
+      follower = { isQuiet: false, mayBePaced: false, requestedAtMs: Number.NEGATIVE_INFINITY };
+      this.#followers.set(from, follower);
     }
+    follower.isQuiet = hasQuietMark(response);
+    if (!follower.isQuiet && this.#notices.has(from)) this.#sendNotices();
+    const { isQuiet, requestedAtMs } = follower;
+    this.#allowPacing(follower, isQuiet && this.#ports.clock.now() - requestedAtMs >= this.#limits.quietAfterMs);
+  }
+
+  /** Called with a follower's proposal or ReadIndex request. */
+  requested({ type, from }: Message): void {
+    const follower = this.#followers.get(from);
+    if (follower === undefined) return;
+    // The proposal may be committed before this follower's next acknowledgement arrives.
+    if (type === MessageType.prop) follower.isQuiet = false;
+    follower.requestedAtMs = this.#ports.clock.now();
+    this.#allowPacing(follower, false);
   }
 
   /** The acknowledgement of a member has completed a quorum. */
   committed(by: NodeId): void {
-    if (this.#timer !== undefined) {
-      this.#commits++;
+    const { heldMsMax } = this.#limits;
+    const nowMs = this.#ports.clock.now();
+    const gapMs = nowMs - this.#committedAtMs;
+    this.#committedAtMs = nowMs;
+    this.#commits++;
+    // An occasional write is announced at once, because no append is likely to follow it.
+    this.#mayHoldNotices = gapMs < 2 * heldMsMax;
+    // A single pause, such as a garbage collection, only halves the streak.
+    this.#streak = gapMs < heldMsMax / commitsMin ? Math.min(this.#streak + 1, streakMin) : this.#streak >> 1;
+    if (this.#isPacing) {
       if (this.#paced.includes(by)) this.release();
-    } else if (this.#quiet.size > 0) {
-      const nowMs = this.#ports.clock.now();
-      const isClose = nowMs - this.#committedAtMs < this.#heldMsMax / commitsMin;
-      this.#committedAtMs = nowMs;
-      // A single pause, such as a garbage collection, only halves the streak.
-      this.#streak = isClose ? Math.min(this.#streak + 1, streakMin) : this.#streak >> 1;
-      if (this.#streak === streakMin) this.#hold();
-    }
+    } else if (this.#streak === streakMin && this.#candidateCount > 0) this.#beginPacing();
   }
 
-  /** Sends all that is held, and goes on holding. */
+  /** Returns what is to be sent now in place of `messages`. */
+  filter(messages: readonly Message[]): readonly Message[] {
+    const sent: Message[] = [];
+    for (const message of messages) {
+      const { type, to } = message;
+      if (type !== MessageType.app) {
+        // A follower that asked for a read index, or that is to take over, needs the commit index now.
+        const notice = type === MessageType.heartbeat ? undefined : this.#takeNotice(to);
+        if (notice !== undefined) sent.push(notice);
+        sent.push(message);
+      } else if (this.#mayHoldNotices && message.entries.length === 0 && this.#followers.get(to)?.isQuiet === true) {
+        this.#notices.set(to, message);
+      } else {
+        this.#notices.delete(to);
+        sent.push(message);
+      }
+    }
+    this.#mayHoldNotices = false;
+    this.#updateTimer();
+    return sent;
+  }
+
+  /** Sends the held entries, and goes on pacing. */
   sendHeld(): void {
-    if (this.#timer === undefined) return;
+    if (!this.#isPacing) return;
     for (const id of this.#paced) this.#ports.raft.sendHeld(id);
     this.#ports.released();
   }
 
-  /** Sends all that is held, and holds nothing until commits follow each other closely again. */
+  /** Sends the held entries, and paces nobody until commits follow each other closely again. */
   release(): void {
-    if (this.#timer === undefined) return;
+    if (!this.#isPacing) return;
     for (const id of this.#paced) this.#ports.raft.hold(id, "nothing");
     this.sendHeld();
-    this.#timer.cancel();
-    this.#timer = undefined;
+    this.#isPacing = false;
+    this.#updateTimer();
   }
 
-  /** Called when this member stops, or loses leadership, which has already ended all holds in Raft. */
-  end(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
-    this.#quiet.clear();
+  /** Sends the notices and forgets the followers. Raft's holds end with the leadership, or else with `release` before. */
+  reset(): void {
+    this.#isPacing = false;
+    this.#sendNotices();
+    this.#updateTimer();
+    this.#followers.clear();
+    this.#candidateCount = 0;
   }
 
-  /** Starts pacing. The quorum that made the last commit is expected to make the next ones. */
-  #hold(): void {
+  /** After a change, the paced followers are chosen anew. */
+  #allowPacing(follower: Follower, mayBePaced: boolean): void {
+    if (follower.mayBePaced === mayBePaced) return;
+    follower.mayBePaced = mayBePaced;
+    this.#candidateCount += mayBePaced ? 1 : -1;
+    this.release();
+  }
+
+  /** The quorum that made the last commit is expected to make the next ones. */
+  #beginPacing(): void {
     const { raft } = this.#ports;
     const { progress, hardState } = raft.status();
-    const quiet = progress.filter(({ id }) => this.#quiet.has(id));
-    const paced = quiet.filter(({ match }) => match < hardState.commit).map(({ id }) => id);
+    const behind = progress.filter(({ match }) => match < hardState.commit).map(({ id }) => id);
+    const paced = behind.filter((id) => this.#followers.get(id)?.mayBePaced);
     if (!this.#paced.every((id) => paced.includes(id)) && ++this.#upsets < upsetsMin) return;
     this.#upsets = 0;
+    this.#commits = 0;
     this.#paced = paced;
+    this.#isPacing = true;
     for (const id of paced) raft.hold(id, "appends");
-    this.#beginPeriod();
+    this.#updateTimer();
   }
 
-  #beginPeriod(): void {
-    this.#commits = 0;
-    this.#timer = this.#ports.clock.setTimer(this.#heldMsMax, () => {
-      if (this.#commits < commitsMin) return this.release();
-      this.sendHeld();
-      this.#beginPeriod();
-    });
+  #takeNotice(to: NodeId): Message | undefined {
+    const notice = this.#notices.get(to);
+    this.#notices.delete(to);
+    return notice;
   }
+
+  #sendNotices(): void {
+    if (this.#notices.size === 0) return;
+    const notices = [...this.#notices.values()];
+    this.#notices.clear();
+    this.#updateTimer();
+    this.#ports.send(notices);
+  }
+
+  #updateTimer(): void {
+    if (this.#isPacing || this.#notices.size > 0) {
+      this.#timer ??= this.#ports.clock.setTimer(this.#limits.heldMsMax, this.#endPeriod);
+    } else {
+      this.#timer?.cancel();
+      this.#timer = undefined;
+    }
+  }
+
+  readonly #endPeriod = (): void => {
+    this.#timer = undefined;
+    this.#sendNotices();
+    if (this.#commits < commitsMin) this.release();
+    else this.sendHeld();
+    this.#commits = 0;
+    this.#updateTimer();
+  };
 }

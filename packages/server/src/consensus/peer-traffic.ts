@@ -3,17 +3,17 @@
  * is a slow or lossy network, so it cannot affect safety. See docs/internals/peer-messages.md.
  */
 
-import { type Message, MessageType, type NodeId, type RawNode } from "@etcd-ts/raft";
+import { type Message, MessageType, type RawNode } from "@etcd-ts/raft";
 import type { Clock, Timer } from "../env.js";
 import { coalesce } from "./coalesce.js";
-import { CommitNotices, unawaitedResponse } from "./commit-notices.js";
 import type { DiskStall } from "./disk-stall.js";
-import { Pacing, type PacingLimits, quietResponse } from "./pacing.js";
+import { Pacing, type PacingLimits } from "./pacing.js";
+import { withQuietMark } from "./quiet.js";
 
 export interface PeerTrafficEvents {
   send(messages: readonly Message[]): void;
-  /** Whether clients wait for what this member applies next, apart from linearizable reads, which the leader hears of. */
-  isAwaited?(): boolean;
+  /** See quiet.ts. */
+  isQuiet?(): boolean;
 }
 
 export interface PeerTrafficPorts {
@@ -31,27 +31,24 @@ export interface PeerTrafficPorts {
 const askAllAfterMs = 5;
 
 export class PeerTraffic {
+  readonly pacing: Pacing;
   readonly #ports: PeerTrafficPorts;
-  readonly #pacing: Pacing;
-  readonly #notices: CommitNotices;
   #askAllTimer: Timer | undefined;
 
   constructor(ports: PeerTrafficPorts) {
     this.#ports = ports;
-    this.#pacing = new Pacing(ports, ports.pacing);
-    this.#notices = new CommitNotices({ clock: ports.clock, send: (notices) => this.#send(notices) }, ports.pacing);
+    this.pacing = new Pacing({ ...ports, send: (notices) => this.#send(notices) }, ports.pacing);
   }
 
   /** Tells the leader which messages this follower can do without for a moment. */
-  marked(message: Message, hasClients: boolean): Message {
-    if (message.type === MessageType.heartbeatResp && !hasClients) return quietResponse(message);
-    const isAcknowledgement = message.type === MessageType.appResp && !message.reject;
-    return isAcknowledgement && this.#ports.events.isAwaited?.() === false ? unawaitedResponse(message) : message;
+  marked(message: Message): Message {
+    const isResponse = message.type === MessageType.appResp || message.type === MessageType.heartbeatResp;
+    return isResponse && this.#ports.events.isQuiet?.() === true ? withQuietMark(message) : message;
   }
 
   /** Sends the messages of a Ready. */
   send(messages: readonly Message[]): void {
-    this.#send(this.#notices.filter(coalesce(messages)));
+    this.#send(this.pacing.filter(coalesce(messages)));
   }
 
   /** Sends the responses that have waited for a write. */
@@ -59,21 +56,11 @@ export class PeerTraffic {
     this.#ports.events.send(coalesce(responses));
   }
 
-  /** Called with a follower's request or heartbeat response, before Raft gets it. */
-  heard(message: Message): void {
-    if (this.#ports.isLeader()) this.#pacing.heard(message);
-  }
-
-  proposed(from: NodeId): void {
-    this.#notices.proposed(from);
-  }
-
   /** Called with each response to an append, after Raft has taken it. */
   acknowledged(response: Message, committedBefore: number): void {
-    if (this.#ports.isLeader() && this.#notices.acknowledged(response)) this.#pacing.heard(response);
-    if (this.#ports.raft.committed === committedBefore) return;
-    this.#pacing.committed(response.from);
-    this.#notices.committed();
+    if (!this.#ports.isLeader()) return;
+    this.pacing.acknowledged(response);
+    if (this.#ports.raft.committed > committedBefore) this.pacing.committed(response.from);
   }
 
   /** Keeps a slow or failed follower from delaying reads until the next heartbeat. */
@@ -90,27 +77,8 @@ export class PeerTraffic {
     }
   }
 
-  sendHeld(): void {
-    this.#pacing.sendHeld();
-  }
-
-  release(): void {
-    this.#pacing.release();
-  }
-
-  /** The next quorum may need a paced follower. */
-  beforeConfChange(): void {
-    this.#pacing.release();
-    this.#notices.reset();
-  }
-
-  leadershipEnded(): void {
-    this.#pacing.end();
-    this.#notices.reset();
-  }
-
   stop(): void {
-    this.leadershipEnded();
+    this.pacing.reset();
     this.#askAllTimer?.cancel();
   }
 

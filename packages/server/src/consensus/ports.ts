@@ -90,8 +90,7 @@ export interface ConsensusPorts {
   /** Watch events since the start, one for each watcher that got it. */
   eventsTotal(): number;
   watcherCount(): number;
-  /** Whether there is a watcher, or a serializable read has come within so many milliseconds. */
-  isObserved(withinMs: number): boolean;
+  msSinceSerializableRead(): number;
   /** See `WalQueueEvents.isDiskBusy`. */
   isDiskBusy(): boolean;
   /** The member cannot go on. */

@@ -74,18 +74,17 @@ export class ProposalQueue {
   }
 
   /** Takes another member's proposals. A `logTerm` binds them to that term: they are appended here in it, or nowhere. */
-  receive(message: Message): "dropped" | "held" | "taken" {
+  receive(message: Message): void {
     const { raft, clock, events, electionTimeoutMs } = this.#ports;
     const { id, lead, term } = raft;
-    if (message.logTerm !== 0 && (lead !== id || term !== message.logTerm)) return "dropped";
+    if (message.logTerm !== 0 && (lead !== id || term !== message.logTerm)) return;
     if (!this.#takesProposals || !this.#forwarded.isEmpty) {
       // Raft gives a transferee one election timeout, and an election may take another.
       this.#forwarded.hold(message, clock.now() + 2 * electionTimeoutMs);
-      return "held";
+      return;
     }
     const entries = (lead === id ? events.appending?.(message.from, message.entries) : undefined) ?? message.entries;
     if (entries.length > 0) raft.step(entries === message.entries ? message : { ...message, entries });
-    return "taken";
   }
 
   tick(): void {

@@ -71,8 +71,7 @@ function follower(work?: () => number, readsWait = () => false, isDiskBusy = () 
   const writes: number[] = [];
   /** What was done with entries, in order. */
   const steps: string[] = [];
-  let inLoop = 0;
-  let nowMs = 0;
+  const state = { inLoop: 0, nowMs: 0, isQuiet: false };
   const loop = new RaftLoop({
     raft,
     log: storage,
@@ -86,13 +85,13 @@ function follower(work?: () => number, readsWait = () => false, isDiskBusy = () 
       },
       saveNow: () => {
         steps.push("writes");
-        inLoop++;
-        nowMs++;
+        state.inLoop++;
+        state.nowMs++;
         return true;
       },
       saveReceivedSnapshot: async () => {},
     },
-    clock: { now: () => nowMs, defer: (callback: () => void) => deferred.push(callback) } as Partial<Clock> as Clock,
+    clock: { now: () => state.nowMs, defer: (callback) => deferred.push(callback) } as Partial<Clock> as Clock,
     logger: { log: none },
     events: {
       ...unheard,
@@ -102,6 +101,7 @@ function follower(work?: () => number, readsWait = () => false, isDiskBusy = () 
       },
       wantsIteration: readsWait,
       isDiskBusy,
+      isQuiet: () => state.isQuiet,
       otherWork: () => work?.() ?? 0,
       send: (messages) => {
         for (const { type, index } of messages) {
@@ -121,8 +121,8 @@ function follower(work?: () => number, readsWait = () => false, isDiskBusy = () 
     loop.step(heartbeatOfLeader);
     turn();
   };
-  const counts = { inLoop: () => inLoop, turnsToCome: () => deferred.length };
-  return { loop, turn, heartbeat, sent, dropped, writes, steps, ...counts };
+  const counts = { inLoop: () => state.inLoop, turnsToCome: () => deferred.length };
+  return { loop, turn, heartbeat, sent, dropped, writes, steps, state, ...counts };
 }
 
 test("a proposal of the turn in which a leader is given up waits for the next leader", () => {
@@ -157,11 +157,11 @@ test("a turn is asked for when there is something to decide on, and not by each 
 });
 
 test("a follower's answer to a heartbeat says when no clients wait for it", () => {
-  const { loop, heartbeat, steps } = follower();
+  const { state, heartbeat, steps } = follower();
   heartbeat();
   steps.length = 0;
   heartbeat();
-  loop.hasClients = false;
+  state.isQuiet = true;
   heartbeat();
   expect(steps).toEqual(["heard", "heard, quiet"]);
 });
@@ -311,9 +311,9 @@ test.each([
   expect([inLoop() - before, writes.length]).toEqual(expected);
 });
 
-test("a follower without clients starts its write before it applies", async () => {
-  const { loop, turn, heartbeat, steps } = follower();
-  loop.hasClients = false;
+test("a quiet follower starts its write before it applies", async () => {
+  const { loop, turn, heartbeat, steps, state } = follower();
+  state.isQuiet = true;
   const rest = async (): Promise<void> => {
     for (let i = 0; i < 3; i++) {
       await new Promise((resolve) => setImmediate(resolve));

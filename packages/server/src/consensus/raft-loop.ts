@@ -96,8 +96,6 @@ export class RaftLoop {
   #receivedBytes = 0;
   /** Whether other members wait for this one. */
   hasPeers = true;
-  /** Whether clients wait for what it applies. */
-  hasClients = true;
 
   constructor(options: RaftLoopOptions) {
     this.#raft = options.raft;
@@ -166,7 +164,7 @@ export class RaftLoop {
   }
 
   sendHeld(): void {
-    this.#traffic.sendHeld();
+    this.#traffic.pacing.sendHeld();
   }
 
   hastenElection(): void {
@@ -185,12 +183,10 @@ export class RaftLoop {
     if (this.#stopped) return;
     const isRequest = message.type === MessageType.prop || message.type === MessageType.readIndex;
     if (isRequest && this.isSuspended) return;
-    if (isRequest || message.type === MessageType.heartbeatResp) this.#traffic.heard(message);
+    if (isRequest) this.#traffic.pacing.requested(message);
     if (message.type === MessageType.prop) {
-      const outcome = this.#proposals.receive(message);
-      if (outcome === "taken") this.#traffic.proposed(message.from);
-      if (outcome !== "dropped") this.#pokeIfNeeded();
-      return;
+      this.#proposals.receive(message);
+      return this.#pokeIfNeeded();
     }
     const { committed } = this.#raft;
     const refusal = this.#raft.step(message);
@@ -233,14 +229,16 @@ export class RaftLoop {
   }
 
   applyConfChange(change: ConfChange): ConfState {
-    this.#traffic.beforeConfChange();
+    // The next quorum may need a paced follower.
+    this.#traffic.pacing.release();
+    this.#traffic.pacing.reset();
     const state = this.#raft.applyConfChange(change);
     this.poke();
     return state;
   }
 
   transferLeader(to: NodeId): void {
-    this.#traffic.release();
+    this.#traffic.pacing.release();
     // Earlier proposals, such as the revocation of an expired lease, are this leader's decisions, so they go first.
     this.#proposals.flush(Number.POSITIVE_INFINITY);
     this.#raft.transferLeader(to);
@@ -305,7 +303,7 @@ export class RaftLoop {
   #handle(ready: Ready): void {
     if (ready.softState !== undefined) {
       this.#softState = ready.softState;
-      if (!this.isLeader) this.#traffic.leadershipEnded();
+      if (!this.isLeader) this.#traffic.pacing.reset();
       this.#events.softStateChanged(ready.softState);
       this.#hasNewProposals = this.#proposals.ownCount > 0;
     }
@@ -313,8 +311,8 @@ export class RaftLoop {
     const toPeers: Message[] = [];
     for (const message of ready.messages) {
       if (message.to === localAppendThread) this.#writes.add(message);
-      else if (message.to !== localApplyThread) toPeers.push(this.#traffic.marked(message, this.hasClients));
-      else if ((this.isLeader || this.hasClients) && this.#applyWork.length === 0) this.#apply(message);
+      else if (message.to !== localApplyThread) toPeers.push(this.#traffic.marked(message));
+      else if (this.#applyWork.length === 0 && (this.isLeader || !this.#events.isQuiet?.())) this.#apply(message);
       else this.#applyWork.push(message);
     }
     if (toPeers.length > 0) this.#traffic.send(toPeers);
@@ -322,7 +320,7 @@ export class RaftLoop {
 
   /**
    * Applies the next deferred entries, and returns false if there are none. A leader's clients wait for it to apply. Of
-   * a follower without clients, only the acknowledgement is awaited, so it starts its write first and applies while
+   * a quiet follower, only the acknowledgement is awaited, so it starts its write first and applies while
    * another thread performs it.
    */
   #applyNext(): boolean {
@@ -357,8 +355,7 @@ export class RaftLoop {
     if (this.#stopped) return;
     const toPeers: Message[] = [];
     const self = this.#raft.id;
-    for (const response of responses)
-      if (response.to !== self) toPeers.push(this.#traffic.marked(response, this.hasClients));
+    for (const response of responses) if (response.to !== self) toPeers.push(this.#traffic.marked(response));
     // Send to peers first, because a leader is waiting for these responses.
     if (toPeers.length > 0) this.#traffic.respond(toPeers);
     for (const response of responses) if (response.to === self) this.#step(response);

@@ -238,7 +238,7 @@ export class MemberRuntime {
       },
       eventsTotal: () => this.watchHub.eventsTotal,
       watcherCount: () => this.watchHub.watcherCount,
-      isObserved: (withinMs) => this.watchHub.watcherCount > 0 || this.requests.msSinceSerializableRead < withinMs,
+      msSinceSerializableRead: () => this.requests.msSinceSerializableRead,
       isDiskBusy: () => this.database.isWritingLargeFile,
       failed,
     };

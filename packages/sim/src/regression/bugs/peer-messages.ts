@@ -55,10 +55,10 @@ export const peerMessagesBugs: readonly Bug[] = [
   {
     name: "held-commit-in-heartbeat",
     history: "a heartbeat carries the index of a held commit notice, and overtakes the entries",
-    file: "server/src/consensus/commit-notices.ts",
+    file: "server/src/consensus/pacing.ts",
     find: "if (notice !== undefined) sent.push(notice); sent.push(message);",
     replace:
-      "if (notice !== undefined) sent.push(notice); sent.push({ ...message, commit: this.#take(to)?.commit ?? message.commit });",
+      "if (notice !== undefined) sent.push(notice); sent.push({ ...message, commit: this.#takeNotice(to)?.commit ?? message.commit });",
     replay: { seed: 2, overrides: { ...small, faults: ["delay"], heldMsMax: 200, requestsPerSecond: 20 } },
   },
   {

@@ -34,7 +34,7 @@ export const retriesBugs: readonly Bug[] = [
     name: "bound-proposal-passed-on",
     history: "a proposal that is bound to a term is appended in a later one, after its member has proposed it again",
     file: "server/src/consensus/proposal-queue.ts",
-    find: 'if (message.logTerm !== 0 && (lead !== id || term !== message.logTerm)) return "dropped";',
+    find: "if (message.logTerm !== 0 && (lead !== id || term !== message.logTerm)) return;",
     replace: "",
     replay: { seed: 18, overrides: { ...losingLeaders, retriers: 0, clients: 12, faults: ["pause"] } },
   },
