@@ -3,16 +3,26 @@ import { readdirSync, readFileSync } from "node:fs";
 
 const docs = new URL("..", import.meta.url);
 
-/** A sidebar group with the pages of a directory, named by their titles. */
-function group(text, directory) {
-  const items = readdirSync(new URL(directory, docs))
-    .filter((name) => name.endsWith(".md") && name !== "README.md")
-    .map((name) => ({
-      text: /^# (.*)$/m.exec(readFileSync(new URL(`${directory}/${name}`, docs), "utf8"))[1].replaceAll("`", ""),
-      link: `/${directory}/${name}`,
-    }));
-  return { text, items };
+const read = (page) => readFileSync(new URL(page, docs), "utf8");
+
+/** The pages of a directory, in the order in which its index links to them, or else by name. */
+function pagesIn(directory) {
+  const names = readdirSync(new URL(directory, docs)).filter((name) => name.endsWith(".md"));
+  const linked = names.includes("README.md") ? read(`${directory}/README.md`).match(/(?<=\]\()[\w-]+\.md/g) : [];
+  return [...new Set([...linked, ...names])].filter((name) => name !== "README.md").map((name) => `${directory}/${name}`);
 }
+
+/** A sidebar group of pages, named by their titles. */
+function group(text, pages, options) {
+  const items = pages.map((page) => ({ text: /^# (.*)$/m.exec(read(page))[1].replaceAll("`", ""), link: `/${page}` }));
+  return { text, items, collapsed: true, ...options };
+}
+
+/** The index of operations begins with the six pages for a first cluster. */
+const operations = pagesIn("operations").filter((page) => page !== "operations/troubleshooting.md");
+
+/** A heading's anchor as GitHub makes it, so that one link works in the repository and on the site. */
+const slugify = (heading) => heading.toLowerCase().replace(/[^\w -]/g, "").replaceAll(" ", "-");
 
 /** Links that leave docs/ lead to source files, which the site does not have: only their text is shown. */
 function withoutSourceLinks(markdown) {
@@ -29,7 +39,7 @@ export default {
   cacheDir: "../build/docs-cache",
   ignoreDeadLinks: "localhostLinks",
   // Angle brackets in the pages are text.
-  markdown: { html: false, config: withoutSourceLinks },
+  markdown: { html: false, anchor: { slugify }, config: withoutSourceLinks },
   themeConfig: {
     search: { provider: "local" },
     outline: [2, 3],
@@ -37,10 +47,12 @@ export default {
       { text: "Getting started", link: "/getting-started.md" },
       { text: "Concepts and guarantees", link: "/guarantees.md" },
       { text: "Performance", link: "/performance.md" },
-      group("Guides", "guides"),
-      group("Operations", "operations"),
-      group("Reference", "reference"),
-      group("Internals", "internals"),
+      group("A first cluster", operations.slice(0, 6), { collapsed: false }),
+      group("Operations", operations.slice(6), { link: "/operations/README.md" }),
+      group("Incidents", pagesIn("incidents"), { link: "/incidents/README.md" }),
+      group("Guides", pagesIn("guides")),
+      group("Reference", pagesIn("reference")),
+      group("Internals", pagesIn("internals")),
     ],
   },
 };

@@ -1,4 +1,4 @@
-/** Differences from a release that cannot be served both ways. docs/operations/upgrading-from-0.1.md explains each. */
+/** Differences from a release that cannot be served both ways. docs/operations/upgrading-from-older.md explains each. */
 export const acceptedBreaks: readonly string[] = [
   // Security fixes.
   "default etcd --cors '*': is gone",

@@ -12,15 +12,54 @@ import { runUnderSystemd } from "../../harness/operate/systemd-machine.js";
 import { foreignPrograms, repository } from "../../harness/repository.js";
 import type { SoakResult } from "../soak.js";
 
-function page(name: string): string {
+function blocks(name: string): string[] {
   const text = readFileSync(join(repository, "docs/operations", name), "utf8");
-  return [...text.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block]) => block).join("\n");
+  return [...text.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block = ""]) => block);
+}
+
+const page = (name: string): string => blocks(name).join("\n");
+
+/** The commands for one machine, once for each of three members. Each has its own unit, files and loopback address. */
+function onEachMember(commands = ""): string {
+  const own = (n: number): string =>
+    commands
+      .replace(/127\.0\.0\.1|(?<=address=)10\.0\.0\.1/g, `127.0.0.${n}`)
+      .replace(/\bm1\b/g, `m${n}`)
+      .replace(/(default\/|system\/|restart |--now )etcd\b/g, `$&${n}`)
+      // One script starts all founders, so it must not wait for the first.
+      .replace("enable --now", "$& --no-block")
+      // Every connection over loopback comes from this address, which a peer's certificate must name.
+      .replace("peer-ca IP:", "$&127.0.0.1,IP:");
+  return [1, 2, 3].map(own).join("\n");
+}
+
+/** Forms a cluster of three, secures it while it runs, and replaces a member under the new settings. */
+function securedCluster(): string {
+  const [token, readToken, start, check] = blocks("cluster.md");
+  const [authorities, ...steps] = blocks("security.md");
+  return `systemctl stop etcd
+  for n in 1 2 3; do
+    sed -E "s,(lib/|default/|StateDirectory=|LogsDirectory=)etcd.*,\\1etcd$n," /opt/etcd-ts/deploy/etcd.service >/etc/systemd/system/etcd$n.service
+  done
+${token}
+${[readToken, start].map(onEachMember).join("\n")}
+  systemctl start etcd1 etcd2 etcd3
+${check?.replace("etcdctl doctor", "$& || test $? = 1")}
+${authorities}
+${steps.slice(0, -1).map(onEachMember).join("\n")}
+${steps.at(-1)}
+  systemctl stop etcd3
+  mv /var/lib/private/etcd3 /var/lib/private/etcd3.old
+  systemctl start etcd3
+  until test "$(etcdctl member list | grep --count 'started, m., https://.*false$')" = 3; do sleep 1; done
+  test "$(etcdctl get greeting --print-value-only)" = hello`.replaceAll("10.0.0.", "127.0.0.");
 }
 
 /** A restore that left the old data in place would still serve: a key from after the snapshot tells the two apart. */
 const restoring = (): string =>
   `${page("backup.md")}
-${page("restore.md")
+${page("restore.md")}
+${page("snapshots.md")
   .replace(/^etcdutl snapshot status/m, "etcdctl put later yes\n$&")
   .replace(/(snapshot restore \S*)last\.db/, "$1backup.db")}
   test "$(etcdctl get greeting --print-value-only)" = hello
@@ -45,10 +84,11 @@ const withoutNotifyModule = `
 /** What follows install.md, by name. */
 const recipes: Readonly<Record<string, () => string>> = {
   restore: restoring,
-  backup: () => `${page("backup.md")}\n${page("restore.md")}`,
+  backup: () => `${page("backup.md")}\n${page("restore.md")}\n${page("snapshots.md")}`,
   space: () => page("space.md"),
   move: () => page("move.md").replaceAll("/usr/bin/etcd", "/opt/go-etcd"),
-  certificates: () => page("certificates.md"),
+  certificates: () => page("security.md"),
+  cluster: securedCluster,
   directories: () => writableDirectories,
   notify: () => withoutNotifyModule,
 };

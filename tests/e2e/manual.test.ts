@@ -31,6 +31,47 @@ test.each(pages)("the links of %s lead to files and headings that exist", (page)
   expect(broken.map(([link]) => link)).toEqual([]);
 });
 
+const read = (path: string): string => readFileSync(join(repository, path), "utf8");
+
+/**
+ * The pages that released programs, unit files, charts and type declarations name. None has named an anchor. If the
+ * text that a release means has moved, the page must link to its new place. Never remove a row.
+ */
+const releasedLinks: [page: string, movedTo: string[]][] = [
+  ["docs/operations/install.md", []],
+  ["docs/operations/kubernetes.md", ["kubernetes-security.md"]],
+  ["docs/operations/corruption.md", ["../incidents/damaged-data.md", "salvage.md"]],
+  ["docs/operations/troubleshooting.md", ["../incidents/start.md"]],
+  ["docs/operations/restore.md", []],
+  ["docs/operations/zones.md", ["../incidents/quorum.md"]],
+  ["docs/guides/sdk.md", []],
+  ["docs/guides/etcd3.md", []],
+  ["docs/reference/api.md", []],
+];
+
+test.each(releasedLinks)("%s, which a release names, still leads to its subject", (page, movedTo) => {
+  const text = read(page);
+  expect(movedTo.filter((target) => !text.includes(`](${target}`))).toEqual([]);
+});
+
+test("the pages that the source and the deployment files name exist", () => {
+  const directories = ["deploy", ...readdirSync(join(repository, "packages")).map((name) => `packages/${name}/src`)];
+  const links = directories
+    .flatMap((directory) => readdirSync(join(repository, directory), { recursive: true, withFileTypes: true }))
+    .filter((entry) => entry.isFile() && !entry.parentPath.includes("testdata"))
+    .flatMap(({ parentPath, name }) => readFileSync(join(parentPath, name), "utf8").match(/docs\/[\w./-]+\.md/g) ?? []);
+  expect(links).toContain("docs/incidents/start.md");
+  expect(links.filter((link) => !pages.includes(link))).toEqual([]);
+});
+
+test("the index of incidents links to each of their headings", () => {
+  const index = read("docs/incidents/README.md");
+  const links = readdirSync(join(repository, "docs/incidents"))
+    .filter((name) => name !== "README.md")
+    .flatMap((name) => anchorsOf(join(repository, "docs/incidents", name)).slice(1).map((anchor) => `(${name}#${anchor})`));
+  expect(links.filter((link) => !index.includes(link))).toEqual([]);
+});
+
 /** etcdctl has a hundred commands, and is called without a process for each. */
 async function help(program: string, words: string[]): Promise<string> {
   if (program !== "etcdctl") {

@@ -181,7 +181,7 @@ test("a Raft snapshot of unconfirmed data keeps the version that it replaces", a
   await untilMetric(m2, "etcd_ts_data_disputed 1");
   expect(formatOf(m0)).toBe(1);
 
-  // The steps of docs/operations/corruption.md that make a snapshot of the kept version.
+  // The steps of docs/incidents/damaged-data.md that make a snapshot of the kept version.
   const scratch = join(m2.process.directory, "scratch");
   cpSync(join(member, kept), join(scratch, "member/lmdb-1"), { recursive: true });
   writeFileSync(join(scratch, "member/CURRENT"), "lmdb-1\n");

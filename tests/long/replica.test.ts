@@ -1,4 +1,4 @@
-/** Replicas as real processes: the cases of docs/operations/zones.md. The small volume needs root. */
+/** Replicas as real processes: the cases of docs/incidents/replicas.md. The small volume needs root. */
 
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";

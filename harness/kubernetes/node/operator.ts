@@ -1,5 +1,5 @@
 /**
- * Somebody who follows docs/operations/kubernetes.md in a namespace of their own. The commands are read from that page,
+ * Somebody who follows the manual's pages on the chart in a namespace of their own. The commands are read from them,
  * so a command that is wrong there fails here.
  */
 
@@ -45,7 +45,7 @@ export const smallRequest = { resources: { requests: { cpu: "100m" } } };
 /** The manual's name for the image. */
 export const imageRepository = "registry.example/etcd-ts";
 
-const manual = readFileSync(join(repository, "docs/operations/kubernetes.md"), "utf8");
+const manual = ["operations/kubernetes", "operations/kubernetes-security", "operations/move-from-bitnami", "incidents/kubernetes"].map((page) => readFileSync(join(repository, "docs", `${page}.md`), "utf8")).join("\n");
 const blocks = [...manual.matchAll(/^( *)```\w+\n(.*?)^\1```$/gms)].map(([, , block = ""]) => block);
 
 /** The one code block of the manual that contains `text`. */

@@ -1,4 +1,4 @@
-/** The procedures of docs/operations/kubernetes.md. Each begins with an empty namespace, so that it can run alone. */
+/** The procedures of the manual for the chart. Each begins with an empty namespace, so that it can run alone. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -141,7 +141,7 @@ async function refuseOutvoted({ disk }: ToolEnv, dataDir: string | undefined): P
   const directory = dataDir === undefined ? undefined : await liveDirectory(disk, `${dataDir}/member`);
   const finding = directory === undefined ? undefined : await recordedDamage(disk, directory);
   if (finding?.kind !== "outvoted") return;
-  throw new Error(`the member in ${dataDir} has recorded damage: ${finding.text}; see docs/operations/corruption.md`);
+  throw new Error(`the member in ${dataDir} has recorded damage: ${finding.text}; see docs/incidents/damaged-data.md`);
 }
 
 /** A snapshot's hash says that it is as it was saved, not that its rows make sense. Removes the directories if not. */

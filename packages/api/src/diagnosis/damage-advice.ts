@@ -26,7 +26,7 @@ export const salvageWords = {
   restore: 'restore that snapshot on every member ("etcdutl snapshot restore"), or a backup if it loses less',
 } as const;
 
-const guide = "see docs/operations/corruption.md";
+const guide = "see docs/incidents/damaged-data.md";
 const salvage = `${salvageWords.save}; then ${salvageWords.restore}; ${guide}`;
 const accept = 'keep the data as they are ("etcdutl verify --accept-damage")';
 const askDoctor = 'leave it running, since it still votes, and follow the steps that "etcdctl doctor" prints';

@@ -79,7 +79,7 @@ export const diagnosisWords = {
   quorumNeedsData:
     "The quorum cannot return without them. If their data directories still exist, for example on a volume that is not mounted, start them on those, which loses nothing. If you are restoring a backup, they log why they wait, such as an old log in --wal-dir or a replica that still runs. Otherwise take the next step. To check them:",
   compareCommits: (members: string, survivor: string): string =>
-    `The commit index of ${members} is not known here. Compare it with that of ${survivor} before the next step, and recover from the member with the highest (docs/operations/doctor.md).`,
+    `The commit index of ${members} is not known here. Compare it with that of ${survivor} before the next step, and recover from the member with the highest (docs/incidents/quorum.md).`,
   setMemberUrl: "Set MEMBER_URL to the client URL of each such member in turn, for example http://10.0.0.2:2379.",
   logPosition: (index: number, revision: number | undefined): string =>
     `index ${index}${revision ? ` (revision ${revision})` : ""}`,
@@ -87,7 +87,7 @@ export const diagnosisWords = {
   checkTakenUrls: (members: string): string =>
     `Other members respond at the peer URLs of ${members}. If those are the restored voters, the processes shown here are no members of their cluster. Run etcdctl doctor with the client URLs of both.`,
   chooseCandidate: (candidates: string): string =>
-    `No member is chosen for a recovery, because a restore may have replaced the history of some, and the indexes of two histories cannot be compared. The candidates are: ${candidates}. Leave out those whose data are from before the last restore, and recover from the highest index among the rest (docs/operations/doctor.md). Keep the files of all until that has succeeded.`,
+    `No member is chosen for a recovery, because a restore may have replaced the history of some, and the indexes of two histories cannot be compared. The candidates are: ${candidates}. Leave out those whose data are from before the last restore, and recover from the highest index among the rest (docs/incidents/quorum.md). Keep the files of all until that has succeeded.`,
   startLearners: (members: string): string =>
     `These learners or replicas do not respond, and may have later writes: ${members}. If their data still exist, start them and check the cluster again before you go on.`,
   forceNewCluster: (member: string, position: string): string =>
@@ -112,7 +112,7 @@ export const diagnosisWords = {
       "Run the commands on its host, with DATA_DIR set and its usual flags added. If its settings are variables, add ETCD_FORCE_NEW_CLUSTER=true to them instead.",
     copyLog: "If it has a --wal-dir, copy that directory too, and keep the setting.",
     saveRunning:
-      "Keep it running, and save the snapshot. If that needs a password, read its data directory instead (docs/operations/zones.md).",
+      "Keep it running, and save the snapshot. If that needs a password, read its data directory instead (docs/incidents/quorum.md).",
     saveStopped: "Stop it, and make the snapshot from its data directory, on its host.",
     addLogFlag: "If it has a --wal-dir, add that flag.",
     beginHistory:
@@ -156,7 +156,7 @@ export const diagnosisWords = {
     correctRestoreStore: "Set --restore-from to the --backup-url, or remove it, and restart the members one at a time.",
     correctRestoreIdentity:
       "Put the private key of a --backup-recipient into the --restore-identity-file, or remove that flag.",
-    salvage: `No other voter can supply the data, so ${salvageWords.save}. Then ${salvageWords.restore} (docs/operations/corruption.md). If the members have a --wal-dir, give it to both commands, and move the old log aside between them.`,
+    salvage: `No other voter can supply the data, so ${salvageWords.save}. Then ${salvageWords.restore} (docs/operations/salvage.md). If the members have a --wal-dir, give it to both commands, and move the old log aside between them.`,
     disarmRepaired:
       'If the member has since logged "repaired the database", or you have run "etcdutl verify --accept-damage", disarm the CORRUPT alarm and skip the other steps. After --accept-damage, write the keys that it listed again.',
     useLearner:
@@ -165,7 +165,7 @@ export const diagnosisWords = {
     startMissingVoters:
       "Start the members that are down, with their data. If that gives a version a majority, the others repair themselves. To check them:",
     chooseVersion:
-      "If no version has a majority, compare the hashes, and then the keys, and decide which version is right. If the hashes are equal, a snapshot has replaced the other version, which is in member/lmdb-N.kept of the member that reports it. Compare its keys (docs/operations/corruption.md), disarm the alarm, write the wrong keys again, remove that directory, and restart that member.",
+      "If no version has a majority, compare the hashes, and then the keys, and decide which version is right. If the hashes are equal, a snapshot has replaced the other version, which is in member/lmdb-N.kept of the member that reports it. Compare its keys (docs/incidents/damaged-data.md), disarm the alarm, write the wrong keys again, remove that directory, and restart that member.",
     discardVersion:
       "If the hashes differ, stop all members that have a wrong version. On each, set DATA_DIR and move the database away, but not the log. Only then start them: they copy the right version. Members of Go etcd or an earlier release must be replaced instead.",
     replaceCorrupt: `If the alarm stays, replace the member whose hash differs, and start it with an empty data directory. ${moveLog}`,

@@ -239,7 +239,7 @@ export const healthWords = {
   compareCommits: both(
     english.compareCommits,
     (members, survivor) =>
-      `此处无法得知 ${members} 的提交索引。执行下一步之前，请将其与 ${survivor} 的比较，并从索引最高的成员恢复（docs/operations/doctor.md）。`,
+      `此处无法得知 ${members} 的提交索引。执行下一步之前，请将其与 ${survivor} 的比较，并从索引最高的成员恢复（docs/incidents/quorum.md）。`,
   ),
   setMemberUrl: both(
     english.setMemberUrl,
@@ -263,7 +263,7 @@ export const healthWords = {
   chooseCandidate: both(
     english.chooseCandidate,
     (candidates) =>
-      `未选定用于恢复的成员，因为部分成员的历史可能已被一次恢复取代，而两段历史的索引无法比较。候选成员：${candidates}。请排除数据早于上次恢复的成员，再从其余成员中索引最高者恢复（docs/operations/doctor.md）。成功之前请保留所有成员的文件。`,
+      `未选定用于恢复的成员，因为部分成员的历史可能已被一次恢复取代，而两段历史的索引无法比较。候选成员：${candidates}。请排除数据早于上次恢复的成员，再从其余成员中索引最高者恢复（docs/incidents/quorum.md）。成功之前请保留所有成员的文件。`,
   ),
   startLearners: both(
     english.startLearners,
@@ -312,7 +312,7 @@ export const healthWords = {
     addUsualFlags:
       "请在其主机上设置 DATA_DIR，并加上平时使用的参数执行命令。如果它通过环境变量配置，请改为添加 ETCD_FORCE_NEW_CLUSTER=true。",
     copyLog: "如果它有 --wal-dir，请一并复制该目录，并保留该设置。",
-    saveRunning: "请保持它运行，并保存快照。如果需要密码，请改为读取其数据目录（docs/operations/zones.md）。",
+    saveRunning: "请保持它运行，并保存快照。如果需要密码，请改为读取其数据目录（docs/incidents/quorum.md）。",
     saveStopped: "请停止它，并在其主机上从数据目录生成快照。",
     addLogFlag: "如果它有 --wal-dir，请加上该参数。",
     beginHistory:
@@ -352,7 +352,7 @@ export const healthWords = {
     correctRestoreStore: "请将 --restore-from 设为 --backup-url 的值或将其删除，并逐个重启成员。",
     correctRestoreIdentity: "请将某个 --backup-recipient 的私钥写入 --restore-identity-file，或删除该参数。",
     salvage:
-      "没有其他投票成员可以提供数据。请停止所有成员，并对它们的全部数据目录运行 etcdutl salvage。然后在每个成员上恢复它生成的快照；如果备份丢失得更少，则恢复备份（docs/operations/corruption.md）。如果成员有 --wal-dir，请将其传给这两条命令，并在两者之间移走旧日志。",
+      "没有其他投票成员可以提供数据。请停止所有成员，并对它们的全部数据目录运行 etcdutl salvage。然后在每个成员上恢复它生成的快照；如果备份丢失得更少，则恢复备份（docs/operations/salvage.md）。如果成员有 --wal-dir，请将其传给这两条命令，并在两者之间移走旧日志。",
     disarmRepaired:
       "如果该成员此后已在日志中记录“repaired the database”，或者你已运行“etcdutl verify --accept-damage”，请解除 CORRUPT 告警，并跳过其余步骤。使用 --accept-damage 之后，请重新写入它列出的键。",
     useLearner:
@@ -360,7 +360,7 @@ export const healthWords = {
     compareHashes: "比较各成员的哈希：",
     startMissingVoters: "请保留数据，启动已停止的成员。如果某个版本因此获得多数，其余成员会自行修复。检查命令：",
     chooseVersion:
-      "如果没有任何版本获得多数，请先比较哈希，再比较键，并判定哪个版本正确。如果哈希都相同，说明另一个版本已被快照替换，保存在报告此问题的成员的 member/lmdb-N.kept 中。请比较其中的键（参见 docs/operations/corruption.md），解除警报，重新写入错误的键，删除该目录，然后重启该成员。",
+      "如果没有任何版本获得多数，请先比较哈希，再比较键，并判定哪个版本正确。如果哈希都相同，说明另一个版本已被快照替换，保存在报告此问题的成员的 member/lmdb-N.kept 中。请比较其中的键（参见 docs/incidents/damaged-data.md），解除警报，重新写入错误的键，删除该目录，然后重启该成员。",
     discardVersion:
       "如果哈希不同，请停止所有持有错误版本的成员。在每个成员上设置 DATA_DIR，移走数据库，但保留日志。全部完成后再启动它们：它们会复制正确的版本。Go etcd 或早期版本的成员则必须替换。",
     replaceCorrupt: `如果警报持续，请替换哈希不同的成员，并以空数据目录启动它。${moveLog}`,

@@ -32,7 +32,7 @@ test.each(["is written", "hangs"])("the only voter exits after damage when the r
 test.each([
   [new DiskError("write", "0.wal", "ENOSPC"), { advice: expect.stringContaining("make room") }],
   [new DiskError("write", "0.wal", "EIO"), { advice: expect.stringContaining("check the disk") }],
-  [new WalError("truncated", "it was truncated", "0.wal"), { advice: expect.stringContaining("troubleshooting.md") }],
+  [new WalError("truncated", "it was truncated", "0.wal"), { advice: expect.stringContaining("incidents/start.md") }],
   [new LogLostError("entries are lost. To recover: add it again"), {}],
   [new TypeError("a bug"), { stack: expect.stringContaining("member-end.test.ts") }],
 ])("only a bug is logged with its stack: %s", (error, fields) => {

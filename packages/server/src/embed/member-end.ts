@@ -99,16 +99,16 @@ export class MemberEnd {
 function failureFields(error: Error): Readonly<Record<string, string | undefined>> {
   const advice = adviceOn(error);
   if (advice === undefined) return { error: error.message, stack: error.stack };
-  const hasAdvice = /To recover: |docs\/operations\//.test(error.message);
+  const hasAdvice = /To recover: |docs\/(incidents|operations)\//.test(error.message);
   return hasAdvice ? { error: error.message } : { error: error.message, advice };
 }
 
 function adviceOn(error: Error): string | undefined {
   if (error instanceof NoRoomError || (error instanceof DiskError && ["ENOSPC", "EDQUOT"].includes(error.code))) {
-    return "make room on the disk, and start the member again; see docs/operations/space.md";
+    return "make room on the disk, and start the member again; see docs/incidents/space.md";
   }
   if ([DiskError, WalError, DatabaseFileError, LogLostError].some((kind) => error instanceof kind)) {
-    return "check the disk and the files, and start the member again; see docs/operations/troubleshooting.md";
+    return "check the disk and the files, and start the member again; see docs/incidents/start.md";
   }
-  return isDamage(error) || error instanceof RepairOverdueError ? "see docs/operations/corruption.md" : undefined;
+  return isDamage(error) || error instanceof RepairOverdueError ? "see docs/incidents/damaged-data.md" : undefined;
 }

@@ -429,7 +429,7 @@ export class CorruptionMonitor {
 
 const disputed =
   "the members' data differ, and no hash has a majority; every version is kept until the missing members respond or an " +
-  'operator decides ("etcdctl doctor"); see docs/operations/corruption.md';
+  'operator decides ("etcdctl doctor"); see docs/incidents/damaged-data.md';
 
 const learnerDiffers =
   "a learner's data differ from the voters', and it cannot repair itself; no alarm is raised, so remove it and add it " +

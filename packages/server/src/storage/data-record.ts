@@ -87,7 +87,7 @@ export async function acceptRecordedDamage(disk: Disk, directory: string): Promi
 export function describeRecordedDamage(directory: string, { text }: DamageFinding): string {
   return (
     `the member has recorded that the database in ${directory} is damaged: ${text}; use another member's data, or keep ` +
-    'these as they are ("etcdutl verify --accept-damage"); see docs/operations/corruption.md'
+    'these as they are ("etcdutl verify --accept-damage"); see docs/incidents/damaged-data.md'
   );
 }
 

@@ -3,7 +3,7 @@
 import { DiskError } from "../env.js";
 import { WalError } from "./wal/errors.js";
 
-const guide = "docs/operations/troubleshooting.md";
+const guide = "docs/incidents/start.md";
 const replace = 'if the other members have a quorum, replace this member ("etcdctl member replace")';
 const restore = 'restore a backup ("etcdutl snapshot restore")';
 

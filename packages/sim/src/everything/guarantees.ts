@@ -126,7 +126,7 @@ export const guarantees: readonly Guarantee[] = [
     fault: "Databases are damaged or lost on several members",
     outcome: "survived",
     condition:
-      "One voter must keep an intact database until the others have been repaired from it. It must not be [too far behind them](operations/corruption.md#when-the-only-healthy-member-is-behind).",
+      "One voter must keep an intact database until the others have been repaired from it. It must not be [too far behind them](incidents/damaged-data.md#the-only-healthy-member-is-behind).",
     incidents: ["damage"],
     when: ({ isComplete, voters, damaged }) => isComplete && voters - damaged >= 2,
   },
@@ -142,7 +142,7 @@ export const guarantees: readonly Guarantee[] = [
     fault: "`--force-new-cluster` is left in a member's settings, and the member restarts",
     outcome: "survived",
     condition:
-      "The members must run with `--join`. The member ignores the flag if it reaches enough voters for a quorum as it starts. If it is cut off from them, and the flag [has not acted before](operations/automatic-membership.md#without-a-quorum), it makes itself a cluster of one. So remove the flag.",
+      "The members must run with `--join`. The member ignores the flag if it reaches enough voters for a quorum as it starts. If it is cut off from them, and the flag [has not acted before](incidents/quorum.md#ignoring---force-new-cluster), it makes itself a cluster of one. So remove the flag.",
     incidents: ["leftover-force"],
     when: hasSpareVoter,
   },
@@ -150,7 +150,7 @@ export const guarantees: readonly Guarantee[] = [
     fault: "Another cluster, such as a test cluster, can reach yours or shares its backup store",
     outcome: "survived",
     condition:
-      "The members must run with `--join`, and the two clusters must have [different names](operations/automatic-membership.md#several-clusters) (`--initial-cluster-token`). Your cluster then keeps its members, its writes and its quorum. That holds even if the other one has the same `--join` secret or CA, or has taken over a member's address. It also holds if the other one began as a copy of yours with a forced start. Lease renewals can fail while [DNS gives the other cluster's address for your leader](operations/network.md#when-the-leaders-url-leads-to-another-server).",
+      "The members must run with `--join`, and the two clusters must have [different names](operations/automatic-membership.md#several-clusters) (`--initial-cluster-token`). Your cluster then keeps its members, its writes and its quorum. That holds even if the other one has the same `--join` secret or CA, or has taken over a member's address. It also holds if the other one began as a copy of yours with a forced start. Lease renewals can fail while [DNS gives the other cluster's address for your leader](incidents/connections.md#another-member-responds-at-the-leaders-peer-url).",
     incidents: ["neighbour"],
     when: (now) => now.joins && isIntact(now),
   },
@@ -195,7 +195,7 @@ export const guarantees: readonly Guarantee[] = [
     fault: "The database of every member is damaged",
     outcome: "refused",
     condition:
-      "Damaged rows are never served. [Salvage](operations/corruption.md#salvage) what is intact, or restore a backup.",
+      "Damaged rows are never served. [Salvage](operations/salvage.md#salvage) what is intact, or restore a backup.",
     incidents: ["damage-all"],
     when: (now) => isIntact(now) && mayRestore(now),
   },
@@ -203,7 +203,7 @@ export const guarantees: readonly Guarantee[] = [
     fault: "A majority of the volumes is lost",
     outcome: "refused",
     condition:
-      "No write succeeds until an operator does a [forced start](operations/doctor.md#without-a-quorum) of a surviving member. That keeps only the writes which this member knows to be committed. A member saves that knowledge later than the writes themselves. So if the survivor has crashed too, it may drop the writes of its last second, although they are in its WAL.",
+      "No write succeeds until an operator does a [forced start](incidents/quorum.md) of a surviving member. That keeps only the writes which this member knows to be committed. A member saves that knowledge later than the writes themselves. So if the survivor has crashed too, it may drop the writes of its last second, although they are in its WAL.",
     incidents: ["lose-quorum"],
     when: (now) => hasSpareVoter(now) && now.losses < lossesMax,
   },
