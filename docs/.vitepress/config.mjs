@@ -9,7 +9,9 @@ const read = (page) => readFileSync(new URL(page, docs), "utf8");
 function pagesIn(directory) {
   const names = readdirSync(new URL(directory, docs)).filter((name) => name.endsWith(".md"));
   const linked = names.includes("README.md") ? read(`${directory}/README.md`).match(/(?<=\]\()[\w-]+\.md/g) : [];
-  return [...new Set([...linked, ...names])].filter((name) => name !== "README.md").map((name) => `${directory}/${name}`);
+  return [...new Set([...linked, ...names])]
+    .filter((name) => name !== "README.md")
+    .map((name) => `${directory}/${name}`);
 }
 
 /** A sidebar group of pages, named by their titles. */
@@ -22,7 +24,11 @@ function group(text, pages, options) {
 const operations = pagesIn("operations").filter((page) => page !== "operations/troubleshooting.md");
 
 /** A heading's anchor as GitHub makes it, so that one link works in the repository and on the site. */
-const slugify = (heading) => heading.toLowerCase().replace(/[^\w -]/g, "").replaceAll(" ", "-");
+const slugify = (heading) =>
+  heading
+    .toLowerCase()
+    .replace(/[^\w -]/g, "")
+    .replaceAll(" ", "-");
 
 /** Links that leave docs/ lead to source files, which the site does not have: only their text is shown. */
 function withoutSourceLinks(markdown) {

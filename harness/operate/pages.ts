@@ -97,7 +97,12 @@ function recipe(name: string, pages: readonly string[]): Row {
 }
 
 export const pageRows: readonly Row[] = [
-  recipe("docs/operations/install.md, backup.md, restore.md, snapshots.md", ["install.md", "backup.md", "restore.md", "snapshots.md"]),
+  recipe("docs/operations/install.md, backup.md, restore.md, snapshots.md", [
+    "install.md",
+    "backup.md",
+    "restore.md",
+    "snapshots.md",
+  ]),
   recipe("docs/operations/space.md", ["install.md", "space.md"]),
   recipe("docs/operations/move.md", ["install.md", "move.md"]),
   recipe("docs/operations/security.md", ["install.md", "security.md"]),

@@ -84,7 +84,8 @@ function fill(directory: string, system: string, node: NodeRuntime): void {
   for (const file of node.files) cpSync(file, join(library, basename(file)), { dereference: true });
   chmodSync(join(library, "node"), 0o755);
   copy("deploy", join(directory, "deploy"));
-  for (const file of ["LICENSE", "CHANGELOG.md", "SECURITY.md", "THREAT_MODEL.md", "docs"]) copy(file, join(directory, file));
+  for (const file of ["LICENSE", "CHANGELOG.md", "SECURITY.md", "THREAT_MODEL.md", "docs"])
+    copy(file, join(directory, file));
   const licenses = new Set([...bundledLicenses(), ...available.map(([name]) => licensesOf(packageDirectory(name)))]);
   writeFileSync(join(directory, licensesFile), [...[...licenses].sort(), ...node.licenses].join("\n\n"));
 }

@@ -68,7 +68,11 @@ test("the index of incidents links to each of their headings", () => {
   const index = read("docs/incidents/README.md");
   const links = readdirSync(join(repository, "docs/incidents"))
     .filter((name) => name !== "README.md")
-    .flatMap((name) => anchorsOf(join(repository, "docs/incidents", name)).slice(1).map((anchor) => `(${name}#${anchor})`));
+    .flatMap((name) =>
+      anchorsOf(join(repository, "docs/incidents", name))
+        .slice(1)
+        .map((anchor) => `(${name}#${anchor})`),
+    );
   expect(links.filter((link) => !index.includes(link))).toEqual([]);
 });
 

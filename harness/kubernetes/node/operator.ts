@@ -45,7 +45,14 @@ export const smallRequest = { resources: { requests: { cpu: "100m" } } };
 /** The manual's name for the image. */
 export const imageRepository = "registry.example/etcd-ts";
 
-const manual = ["operations/kubernetes", "operations/kubernetes-security", "operations/move-from-bitnami", "incidents/kubernetes"].map((page) => readFileSync(join(repository, "docs", `${page}.md`), "utf8")).join("\n");
+const manual = [
+  "operations/kubernetes",
+  "operations/kubernetes-security",
+  "operations/move-from-bitnami",
+  "incidents/kubernetes",
+]
+  .map((page) => readFileSync(join(repository, "docs", `${page}.md`), "utf8"))
+  .join("\n");
 const blocks = [...manual.matchAll(/^( *)```\w+\n(.*?)^\1```$/gms)].map(([, , block = ""]) => block);
 
 /** The one code block of the manual that contains `text`. */

@@ -248,7 +248,9 @@ export class Repairer {
       if (!installer.isPaused) return this.#watchBacklog(metrics.walWriteBytes);
       if (metrics.walWriteBytes - bytesWhenApplying <= backlogBytesMax) return this.#watchBacklog(bytesWhenApplying);
       const reason = `${backlogBytesMax} bytes of entries wait for a repair that has not finished`;
-      this.#ports.failed(new RepairOverdueError(`${quarantine.finding}; ${reason}; see docs/incidents/damaged-data.md`));
+      this.#ports.failed(
+        new RepairOverdueError(`${quarantine.finding}; ${reason}; see docs/incidents/damaged-data.md`),
+      );
     });
   }
 
