@@ -8,6 +8,7 @@ import { parseArgs } from "node:util";
 import { manifestOf } from "../harness/packaging/manifests.js";
 import { repository } from "../harness/repository.js";
 import { writeArchive } from "./release/archive.js";
+import { writeImage } from "./release/image.js";
 import { licensesFile } from "./release/licenses.js";
 import { condaNode, type NodeRuntime, officialNode } from "./release/node.js";
 import { changelogForRelease, changesForVersion, isOlder, isVersion, versionOf } from "./release/version.js";
@@ -18,7 +19,7 @@ const usage = `Prepares a release. It publishes and pushes nothing. CONTRIBUTING
   npm run release                                     only write the files, for the checkout as it is
   npm run release -- --version X.Y.Z --version-only   only set the version
 
-  --arch x64|arm64   the architecture of an archive; may be repeated (default: this machine's)
+  --arch x64|arm64   the architecture of an archive and its image; may be repeated (default: this machine's)
   --node DIRECTORY   an unpacked archive from nodejs.org to embed (default: Node.js from conda-forge)`;
 
 const output = join(repository, "build/release");
@@ -97,15 +98,31 @@ function checksumLine(file: string): string {
     .digest("hex")}  ${file}\n`;
 }
 
+/** The image needs Debian's tools and servers. The other files of a release do not, and are made without it. */
+function writeImages(archives: readonly string[]): { images: readonly string[]; failures: readonly string[] } {
+  const images: string[] = [];
+  const failures: string[] = [];
+  for (const archive of archives) {
+    try {
+      images.push(writeImage(output, join(output, archive)));
+    } catch (error) {
+      failures.push(`No image was made of ${archive}: ${error instanceof Error ? error.message : error}`);
+    }
+  }
+  return { images, failures };
+}
+
 function writeFiles(runtimes: ReadonlyMap<string, NodeRuntime>): void {
   rmSync(output, { recursive: true, force: true });
   mkdirSync(output, { recursive: true });
   writePackages();
   const archives = [...runtimes].map(([system, node]) => writeArchive(output, system, node));
+  const { images, failures } = writeImages(archives);
   const checksums = readdirSync(output).sort().map(checksumLine).join("");
   writeFileSync(join(output, "SHA256SUMS"), checksums);
-  for (const archive of archives) writeFileSync(join(output, `${archive}.sha256`), checksumLine(archive));
+  for (const file of [...archives, ...images]) writeFileSync(join(output, `${file}.sha256`), checksumLine(file));
   console.log(`\n${output}:\n${checksums}`);
+  for (const failure of failures) console.error(failure);
 }
 
 function main(): void {

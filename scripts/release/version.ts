@@ -2,6 +2,7 @@
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { kubeadmTag, kubeadmTags } from "../../harness/packaging/image-names.js";
 
 interface Manifest {
   version?: string;
@@ -60,6 +61,7 @@ export function changesForVersion(checkout: string, version: string): ReadonlyMa
     for (const file of readdirSync(join(checkout, directory), { recursive: true, encoding: "utf8" })) {
       if (!/(\.md|\.yaml|Dockerfile)$/.test(file)) continue;
       edit(join(directory, file), (text) => text.replace(after("etcd-ts:"), version));
+      edit(join(directory, file), (text) => text.replace(kubeadmTags, kubeadmTag(version)));
     }
   }
   return changes;

@@ -3,8 +3,8 @@
  * Kubernetes of one node, while clients write. docs/internals/chart.md lists the procedures.
  *
  * It needs root, cgroup v1, Go, apt-get, micromamba and OpenSSL 3, and exits with status 77 and the reason where no node can run.
- * `--jobs` procedures run at a time. `--archive` takes a release archive in place of one of this checkout. The logs of the
- * last run are in build/kubernetes/logs.
+ * `--jobs` procedures run at a time. `--archive` takes a release's archive and the image beside it, in place of those of
+ * this checkout. The logs of the last run are in build/kubernetes/logs.
  */
 
 import { execFileSync } from "node:child_process";
@@ -19,8 +19,10 @@ import { KubernetesNode, nodeAddress, prepareNode } from "../../harness/kubernet
 import { type Archive, imageRepository, Operator } from "../../harness/kubernetes/node/operator.js";
 import { procedures } from "../../harness/kubernetes/node/procedures.js";
 import { buildRelease, release110, releaseDirectory } from "../../harness/operate/earlier-build.js";
+import { imageNames } from "../../harness/packaging/image-names.js";
 import { foreignPrograms, repository } from "../../harness/repository.js";
 import { writeArchive } from "../release/archive.js";
+import { imageFileOf, writeImage } from "../release/image.js";
 import { condaNode } from "../release/node.js";
 import type { SoakResult } from "../soak.js";
 
@@ -49,6 +51,8 @@ export async function run(args: string[]): Promise<SoakResult> {
   mkdirSync(output, { recursive: true });
   await writeEarlierArchive();
   const archive = resolve(values.archive ?? join(output, writeArchive(output, system, condaNode(architecture))));
+  if (values.archive === undefined) writeImage(output, archive);
+  if (!existsSync(imageFileOf(archive))) throw new Error(`the archive's image is missing: ${imageFileOf(archive)}`);
   const logs = join(output, "logs");
   rmSync(logs, { recursive: true, force: true });
   const self = [...process.argv.slice(0, 2), "kubernetes", `--jobs=${values.jobs}`, `--archive=${archive}`, ...chosen];
@@ -73,13 +77,14 @@ async function runOnNode(chosen: readonly string[], jobs: number, archive: strin
     earlier: unpack(earlierArchive, join(node.directory, "earlier")),
   };
   await node.start(join(archives.current.directory, "bin/etcd"));
-  for (const { directory, version } of Object.values(archives)) {
-    await node.addImage(
-      `${imageRepository}:${version}`,
-      readFileSync(join(directory, "deploy/Dockerfile"), "utf8"),
-      directory,
-    );
-  }
+  const { current, earlier } = archives;
+  // The second name stands for the registry to which the manual pushes the image.
+  await node.run(`
+    ctr --namespace=k8s.io images import "${imageFileOf(archive)}"
+    ctr --namespace=k8s.io images tag ${imageNames(current.version).chart} ${imageRepository}:${current.version}`);
+  // That release has no image, so its users have built one.
+  const dockerfile = readFileSync(join(earlier.directory, "deploy/Dockerfile"), "utf8");
+  await node.addImage(`${imageRepository}:${earlier.version}`, dockerfile, earlier.directory);
   await node.addImage(`${imageRepository}:broken`, "FROM base", node.directory);
   await node.addImage(`${imageRepository}:go`, "FROM base\nCOPY server /usr/local/bin/etcd", foreignPrograms);
   const s3 = await MockS3.start(nodeAddress);
