@@ -1,5 +1,7 @@
 /** Cleaning up before a signal ends the program. */
 
+import { signalListenerCount } from "@etcd-ts/cli/internal";
+
 const signals = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM"] as const;
 
 /** A signal that the command handles itself is left to it. Returns a function that removes the handlers. */
@@ -8,7 +10,7 @@ export function beforeFatalSignal(cleanUp: () => void): () => void {
     for (const signal of signals) process.off(signal, onSignal);
   };
   const onSignal = (signal: NodeJS.Signals): void => {
-    if (process.listenerCount(signal) > 1) return;
+    if (signalListenerCount(signal) > 1) return;
     release();
     try {
       cleanUp();

@@ -15,6 +15,7 @@ import {
   runProgram,
   stringFlag,
 } from "@etcd-ts/cli";
+import { exitOnSignalsAsFirstProcess } from "@etcd-ts/cli/internal";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
 import { createNodeEnv, damagePorts, flushLogs, serverVersion } from "@etcd-ts/server/internal";
 import { convertCommand } from "./convert.js";
@@ -97,6 +98,7 @@ function afterLogs<Text>(print: (text: Text) => void): (text: Text) => void {
 const io = nodeIo();
 Object.assign(io, { out: afterLogs(io.out), error: afterLogs(io.error) });
 ignoreUnusedSignals();
+exitOnSignalsAsFirstProcess();
 void runProgram(program, process.argv.slice(2), io).then((exitCode) => {
   process.exitCode = exitCode;
 });

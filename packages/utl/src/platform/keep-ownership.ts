@@ -27,7 +27,7 @@ export class OwnershipKeeper {
       ownership.restore();
       process.kill(process.pid, signal);
     };
-    for (const signal of signals) process.once(signal, interrupted);
+    for (const signal of signals) process.prependOnceListener(signal, interrupted);
     try {
       await command(invocation);
     } finally {
