@@ -18,7 +18,8 @@ allowQuorumLoss: false
 rollbackCheck:
   enabled: true
 
-# Built by deploy/Dockerfile. An empty tag means the chart's appVersion. A repository with a tag or a digest is used as it is.
+# The release's image is etcd-ts.invalid/etcd-ts on nodes that have imported it. deploy/Dockerfile builds one named etcd-ts.
+# An empty tag means the chart's appVersion. A repository with a tag or a digest is used as it is.
 image:
   repository: etcd-ts
   tag: ""
@@ -150,6 +151,7 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
+# Without runAsUser, the release's image runs as root.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 1000

@@ -1,7 +1,7 @@
 /**
  * Unpacks the archive of `npm run release` into a directory that holds nothing but a C library and a shell, makes that the
  * root, and runs there what the manifests in `deploy/` describe: the members of a composition and of a stateful set, with
- * their own commands and variables. Each member has an address of its own in place of a container's.
+ * their own commands and variables. Each member has an address of its own in place of a container's. Then checks the image.
  *
  *   npm run release && node build/tests/e2e/release.js
  */
@@ -18,6 +18,7 @@ import { Checks, report } from "../../harness/checks/checks.js";
 import { until } from "../../harness/cluster/cluster.js";
 import { environmentOf, filesOf, objectsIn, secret, statefulSetIn } from "../../harness/kubernetes/objects.js";
 import { repository } from "../../harness/repository.js";
+import { checkImage } from "./release-image.js";
 
 interface Composition {
   readonly services: Readonly<Record<string, { readonly environment: Readonly<Record<string, string>> }>>;
@@ -151,7 +152,10 @@ try {
     match(call("etcdutl", "snapshot", "status", "/tmp/saved.db", "-w", "json"), /"totalKey":1,/);
     call("etcdutl", "snapshot", "restore", "/tmp/saved.db", "--data-dir=/var/lib/restored");
   });
-  process.exitCode = report(checks);
+  const image = join(repository, `build/release/etcd-ts-${build.version}-linux-${process.arch}.image.tar`);
+  if (existsSync(image)) await checkImage(checks, image, join(root, "image"));
+  else console.log("The image is not checked, because the release has none.");
+  process.exitCode = report({ ...checks, skipped: existsSync(image) ? 0 : 1 });
 } finally {
   rmSync(root, { recursive: true, force: true });
 }
