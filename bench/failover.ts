@@ -5,7 +5,7 @@ import { EtcdClient } from "@etcd-ts/client";
 import { Load } from "../harness/cluster/load.js";
 import { Trio, type TrioOptions } from "../harness/measurement/trio.js";
 import { type Commands, columnsOf, inTurns, mapServers } from "./servers.js";
-import { type Line, median } from "./table.js";
+import { type Line, median, p99 } from "./table.js";
 
 export interface FailoverOptions {
   readonly servers: Commands;
@@ -31,10 +31,6 @@ export async function measureFailover(options: FailoverOptions): Promise<Line[]>
     lessIsBetter: true,
   });
   return [line("median", median, 0.15), line("p99", p99, 0.3)];
-}
-
-function p99(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[Math.ceil(values.length * 0.99) - 1] ?? Number.NaN;
 }
 
 async function gapMs(options: TrioOptions): Promise<number> {

@@ -35,6 +35,12 @@
  * `--only replica` measures the CPU time of three voters under steady writes, while their replica is idle and while it serves
  * 10 000 watchers and lists of 45 MB. `--greedy-scale` multiplies both, and `--seconds` is a tenth of each phase.
  *
+ * `--only api-server` measures how long a restarted kube-apiserver takes to be ready, and the updates through another one
+ * meanwhile, on three members with kubeadm's flags; it needs micromamba and OpenSSL. `--runs` counts the restarts. The
+ * servers are measured one after the other, and `--processes 2` repeats that in the reverse order.
+ *
+ *   --pods N  the pods that the API server stores first (10 000)
+ *
  * `--only large` measures large databases through etcd's Go client, once; it needs Go.
  *
  *   --only large:ROW  one member: size, load, memory, restart, compaction, with the data pods or random; several
@@ -60,6 +66,7 @@ import type { LoopResult } from "../harness/generator/closed-loop.js";
 import { type Server, Side } from "../harness/measurement/side.js";
 import { Trio } from "../harness/measurement/trio.js";
 import { Member, splitCommand } from "../harness/member.js";
+import { measureApiServer } from "./api-server/measure.js";
 import { measureClusterWrites } from "./cluster-writes.js";
 import { measureFailover } from "./failover.js";
 import { type FairnessRow, fairnessLoads, measureFairness, missedTargets, renderFairness } from "./fairness.js";
@@ -110,6 +117,7 @@ const { values } = parseArgs({
     processes: { type: "string", default: "1" },
     seconds: { type: "string", default: "3" },
     keys: { type: "string", default: "1000000" },
+    pods: { type: "string", default: "10000" },
     directory: { type: "string", default: join(root, "build", "bench-data") },
     "read-delay-ms": { type: "string" },
     json: { type: "boolean", default: false },
@@ -187,6 +195,9 @@ await measureClusterWrites({ ...options, flags: memberFlags }, isWanted, add);
 await measureQuiet(options, isWanted, add);
 if (isWanted("voters beside a replica", "replica")) {
   add(await measureReplica({ ...options, command: options.servers.ours, scale: Number(values["greedy-scale"]) }));
+}
+if (isWanted("a restarted API server", "api-server")) {
+  add(await measureApiServer({ ...options, pods: Number(values.pods) }));
 }
 if (isWanted(tlsRowName, "tls")) add([await measureTls(options)]);
 for (const name of sdkRowNames) {

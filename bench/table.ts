@@ -56,6 +56,10 @@ export function median(values: readonly number[]): number {
   return (upper + lower) / 2;
 }
 
+export function p99(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[Math.ceil(values.length * 0.99) - 1] ?? Number.NaN;
+}
+
 const titles = [
   [
     "",

@@ -19,8 +19,19 @@ export const podPrefix = "/registry/pods/";
 
 /** Pod `number` after `version` updates. An update keeps the key and changes the status, as a restart of a container does. */
 export function pod(number: number, version = 0): Pod {
+  return podIn("published", number, version);
+}
+
+/** Such a pod that an API server accepts: its limits exceed its requests, and its probes need one success. */
+export function validPod(number: number, version = 0): Pod {
+  return podIn("valid", number, version);
+}
+
+type Variant = "published" | "valid";
+
+function podIn(variant: Variant, number: number, version: number): Pod {
   const dice = new Dice(number, 1);
-  const workload = workloadOf(Math.floor(dice.fraction() ** 2 * workloadCount));
+  const workload = workloadOf(Math.floor(dice.fraction() ** 2 * workloadCount), variant);
   return podOf(workload, { number, version, dice });
 }
 
@@ -174,15 +185,15 @@ interface Workload {
   readonly fields: string;
 }
 
-const workloads = new Map<number, Workload>();
+const workloads = { published: new Map<number, Workload>(), valid: new Map<number, Workload>() };
 
-function workloadOf(number: number): Workload {
-  const workload = workloads.get(number) ?? newWorkload(new Dice(number, 2));
-  workloads.set(number, workload);
+function workloadOf(number: number, variant: Variant): Workload {
+  const workload = workloads[variant].get(number) ?? newWorkload(new Dice(number, 2), variant);
+  workloads[variant].set(number, workload);
   return workload;
 }
 
-function newWorkload(dice: Dice): Workload {
+function newWorkload(dice: Dice, variant: Variant): Workload {
   const team = new Dice(dice.below(namespaceCount), 3);
   const stage = team.pick(stages);
   const namespace = `${team.pick(words)}-${team.pick(words)}-${stage}`;
@@ -210,8 +221,8 @@ function newWorkload(dice: Dice): Workload {
   );
   const image = `registry.example.com/${namespace}/${app}:${release}-${dice.hex(7)}`;
   const containers = [
-    newContainer(dice, { name: app, image, digest: dice.hex(64), volumes }),
-    ...newSidecars(dice, volumes),
+    newContainer(dice, { name: app, image, digest: dice.hex(64), volumes, variant }),
+    ...newSidecars(dice, volumes, variant),
   ];
   const finish = (): Workload => ({
     namespace,
@@ -245,7 +256,7 @@ function newWorkload(dice: Dice): Workload {
   return finish();
 }
 
-function newSidecars(dice: Dice, volumes: readonly string[]): Container[] {
+function newSidecars(dice: Dice, volumes: readonly string[], variant: Variant): Container[] {
   const containers: Container[] = [];
   const firstSidecar = dice.below(sidecars.length);
   for (let i = dice.below(3); i > 0; i--) {
@@ -254,7 +265,7 @@ function newSidecars(dice: Dice, volumes: readonly string[]): Container[] {
     const name = sidecars[kind] ?? "";
     const digest = new Dice(kind, 4, minor).hex(64);
     const sidecarImage = `registry.example.com/platform/${name}:1.${20 + minor}.0`;
-    containers.push(newContainer(dice, { name, image: sidecarImage, digest, volumes: volumes.slice(0, 1) }));
+    containers.push(newContainer(dice, { name, image: sidecarImage, digest, volumes: volumes.slice(0, 1), variant }));
   }
   return containers;
 }
@@ -293,9 +304,10 @@ function controllerFields(of: {
 
 function newContainer(
   dice: Dice,
-  of: { name: string; image: string; digest: string; volumes: readonly string[] },
+  of: { name: string; image: string; digest: string; volumes: readonly string[]; variant: Variant },
 ): Container {
   const { name, image, volumes } = of;
+  const isValid = of.variant === "valid";
   const port = 3000 + dice.below(7000);
   const quantities = (): Record<string, string> => ({
     cpu: field(1, `${50 * (1 + dice.below(40))}m`),
@@ -308,7 +320,9 @@ function newContainer(
       field(2, integer(2, port)),
       field(4, "HTTP"),
     );
-    return field(number, field(1, get), ...[2, 3, 4, 5, 6].map((setting) => integer(setting, 1 + dice.below(30))));
+    const successThreshold = 5;
+    const value = (setting: number): number => (isValid && setting === successThreshold ? 1 : 1 + dice.below(30));
+    return field(number, field(1, get), ...[2, 3, 4, 5, 6].map((setting) => integer(setting, value(setting))));
   };
   const probeFields = {
     ...leaves("failureThreshold", "initialDelaySeconds", "periodSeconds", "successThreshold", "timeoutSeconds"),
@@ -321,7 +335,7 @@ function newContainer(
       field(4, `--${dice.pick(words)}-${dice.pick(words)}=${dice.below(5000)}`),
     ),
     field(6, field(1, "http"), integer(2, 0), integer(3, port), field(4, "TCP"), field(5)),
-    field(8, map(1, quantities()), map(2, quantities())),
+    field(8, map(1, isValid ? { cpu: field(1, "4"), memory: field(1, "4Gi") } : quantities()), map(2, quantities())),
     ...volumes.map((volume) => mount(volume, `/etc/${volume}`)),
     probe(10) + probe(11) + field(13, "/dev/termination-log") + field(14, "IfNotPresent") + field(20, "File"),
   ].join("");

@@ -56,11 +56,20 @@ export interface ApiServer {
   readonly call: Call;
   /** The path of a client's configuration. */
   readonly kubeconfig: string;
+  readonly url: string;
+  /** An administrator's bearer token. */
+  readonly token: string;
 }
 
-export async function withApiServer<T>(member: Secured, use: (server: ApiServer) => Promise<T>): Promise<T> {
+type Store = Pick<Secured, "url" | "ca" | "certificate" | "key" | "directory">;
+
+export async function withApiServer<T>(
+  member: Store,
+  use: (server: ApiServer) => Promise<T>,
+  flags: readonly string[] = [],
+): Promise<T> {
   const port = await freePort();
-  const child = spawn(program, flagsFor(member, port), { stdio: ["ignore", "ignore", "pipe"] });
+  const child = spawn(program, [...flagsFor(member, port), ...flags], { stdio: ["ignore", "ignore", "pipe"] });
   const closed = once(child, "close");
   let log = "";
   child.stderr.on("data", (piece: Buffer) => {
@@ -87,14 +96,14 @@ export async function withApiServer<T>(member: Secured, use: (server: ApiServer)
       assert(child.exitCode === null && performance.now() < deadlineMs, `kube-apiserver is not ready:\n${log}`);
       await delay(250);
     }
-    return await use({ call, kubeconfig: writeKubeconfig(member, port) });
+    return await use({ call, kubeconfig: writeKubeconfig(member, port), url: `https://127.0.0.1:${port}`, token });
   } finally {
     child.kill("SIGKILL");
     await closed;
   }
 }
 
-function writeKubeconfig({ ca, directory }: Secured, port: number): string {
+function writeKubeconfig({ ca, directory }: Store, port: number): string {
   const path = join(directory, "kubeconfig");
   const config = {
     clusters: [{ name: "own", cluster: { server: `https://127.0.0.1:${port}`, "certificate-authority": ca } }],
@@ -106,7 +115,7 @@ function writeKubeconfig({ ca, directory }: Secured, port: number): string {
   return path;
 }
 
-function flagsFor({ url, ca, certificate, key, directory }: Secured, port: number): string[] {
+function flagsFor({ url, ca, certificate, key, directory }: Store, port: number): string[] {
   const tokens = join(directory, "tokens.csv");
   writeFileSync(tokens, `${token},admin,1,system:masters\n`);
   return Object.entries({

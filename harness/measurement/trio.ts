@@ -3,7 +3,10 @@
 import { Member, type MemberOptions } from "../member.js";
 import { freePort } from "../ports.js";
 
-export type TrioOptions = Omit<MemberOptions, "clientPort">;
+export interface TrioOptions extends Omit<MemberOptions, "clientPort"> {
+  /** With `https`, the flags name the peers' certificates. */
+  readonly peerScheme?: "http" | "https";
+}
 
 const pollMs = 10;
 const waitMaxMs = 120_000;
@@ -22,9 +25,10 @@ export class Trio {
     const places = await Promise.all(
       ["a", "b", "c"].map(async (letter) => ({ name: `${options.name}-${letter}`, port: await freePort() })),
     );
-    const cluster = places.map(({ name, port }) => `${name}=http://127.0.0.1:${port}`).join();
+    const urlOf = (port: number): string => `${options.peerScheme ?? "http"}://127.0.0.1:${port}`;
+    const cluster = places.map(({ name, port }) => `${name}=${urlOf(port)}`).join();
     const starting = places.map(({ name, port }) => {
-      const url = `http://127.0.0.1:${port}`;
+      const url = urlOf(port);
       const urls = ["--listen-peer-urls", url, "--initial-advertise-peer-urls", url, "--initial-cluster", cluster];
       return Member.start({ ...options, name, peerPort: port, flags: [...urls, ...(options.flags ?? [])] });
     });
