@@ -125,4 +125,4 @@ export { Replay } from "./storage/wal/replay.js";
 export { type OpenedWal, type OpenOptions, Wal, type WalEnv, type WalOptions } from "./storage/wal/wal.js";
 export { cipherSuiteFault } from "./tls/cipher-suites.js";
 export { revokedSerials } from "./tls/revocation-list.js";
-export { serverVersion } from "./version.js";
+export { isOlderLine, previousLine, serverVersion } from "./version.js";

@@ -1,8 +1,10 @@
 /** The version this server reports and speaks. Source: etcd api/version/version.go at 3.7.5. */
 
 export const serverVersion = "3.7.5";
-/** Lowest version of a cluster this server can be a member of. */
+/** The cluster version until a leader has learned the versions of all members. Peers are told it as the minimum. */
 export const minClusterVersion = "3.0.0";
+/** The oldest line that may share a cluster with this one. Its data have the same schema. */
+export const previousLine = "3.6.0";
 
 /** `X.Y.0` of a version `X.Y.Z`. */
 export function clusterVersionOf(version: string): string {

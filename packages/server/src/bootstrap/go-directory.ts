@@ -10,9 +10,11 @@
 import { encodeUtf8, messageBytes } from "@etcd-ts/api";
 import { encodeSnapshot, sizeSnapshot } from "@etcd-ts/api/raftpb";
 import { encodeSnapshot as encodeSnapshotFile, sizeSnapshot as sizeSnapshotFile } from "@etcd-ts/api/snappb";
+import type { Backend } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Disk } from "../env.js";
+import type { MemberState } from "../member/member-parts.js";
 import { v2Membership } from "../peers/v2-membership.js";
 import { removeCurrent } from "../storage/backend/directory.js";
 import { checkpointDirectory } from "../storage/checkpoint/checkpoint-files.js";
@@ -22,6 +24,7 @@ import type { ImageFacts } from "../storage/snapshot/database-image.js";
 import { saveImage } from "../storage/snapshot/save-image.js";
 import { findLatestMark } from "../storage/wal/log-reader.js";
 import { Wal } from "../storage/wal/wal.js";
+import { isOlderLine, previousLine } from "../version.js";
 import { crashCountPath } from "./crash-counter.js";
 import { liveDirectory } from "./find-database.js";
 import { type OfflineEnv, withStoppedMember } from "./stopped-member.js";
@@ -52,8 +55,11 @@ export async function markAsOurs(disk: Disk, dataDir: string): Promise<void> {
   await file.write(0, [encodeUtf8(note)]).finally(() => file.close());
 }
 
-/** Rejects with `BootstrapError` when there is nothing to convert, or the member runs. */
-export async function convertToGo(env: OfflineEnv, config: MemberConfig): Promise<void> {
+/**
+ * Returns the cluster version of the result. Rejects with `BootstrapError` when there is nothing to convert, or the member
+ * runs.
+ */
+export async function convertToGo(env: OfflineEnv, config: MemberConfig): Promise<string | undefined> {
   const { disk } = env;
   const member = `${config.dataDir}/member`;
   const directory = await liveDirectory(disk, member);
@@ -65,10 +71,12 @@ export async function convertToGo(env: OfflineEnv, config: MemberConfig): Promis
   if (finding !== undefined) throw new BootstrapError(describeRecordedDamage(directory, finding));
   const snap = `${member}/snap`;
   await disk.makeDirectory(snap);
-  await withStoppedMember(env, { config, scratchDirectory: `${snap}/tmp` }, async (image, membership) => {
+  const stopped = { config, scratchDirectory: `${snap}/tmp`, prepare: downgradeOnlyVoter };
+  const clusterVersion = await withStoppedMember(env, stopped, async (image, membership) => {
     await saveImage(env, image, `${snap}/converted`, { hasChecksum: false });
     await markLog(env, config.walDir ?? `${member}/wal`, image);
     await saveMark(env, snap, image, v2Membership(membership));
+    return membership.clusterVersion();
   });
   await disk.remove(`${snap}/db`);
   await disk.rename(`${snap}/converted`, `${snap}/db`);
@@ -84,6 +92,19 @@ export async function convertToGo(env: OfflineEnv, config: MemberConfig): Promis
   ])
     await disk.remove(path);
   await disk.syncDirectory(config.dataDir);
+  return clusterVersion;
+}
+
+/**
+ * The only voter needs nobody's agreement to a downgrade, and may be unable to start for `etcdctl downgrade`. Go etcd 3.6
+ * can then use the directory, and a later version raises the cluster version again once it leads.
+ */
+function downgradeOnlyVoter(backend: Backend, { machine, membership }: MemberState, memberId: bigint): void {
+  const voters = membership.voters();
+  if (voters.length !== 1 || voters[0]?.id !== memberId) return;
+  if (!isOlderLine(previousLine, membership.clusterVersion() ?? previousLine)) return;
+  membership.setClusterVersion(previousLine);
+  backend.sealEntry(machine.applied.index, machine.applied.term);
 }
 
 /** Writes a snapshot record at the database's index. Go members up to 3.6 need the members as of that point. */

@@ -5,6 +5,7 @@
  */
 
 import { emptyBytes, limits } from "@etcd-ts/api";
+import { decodeMetadata } from "@etcd-ts/api/etcdserverpb";
 import { decodeConfChange } from "@etcd-ts/api/raftpb";
 import { type ConfChange, type Entry, EntryType } from "@etcd-ts/raft";
 import { confStateOf, type Membership, storeConfState } from "@etcd-ts/store";
@@ -38,6 +39,8 @@ export interface StoppedMember {
   readonly ignoresLog?: boolean;
   /** Applies the log in memory, under a shared lock. Otherwise our database is brought up to date, as by a start. */
   readonly isReadOnly?: boolean;
+  /** Changes the state before the image is made. It is not called when the log is ignored. */
+  readonly prepare?: (backend: BufferedBackend, state: MemberState, memberId: bigint) => void;
 }
 
 /** The log is ignored, and the database has applied nothing. */
@@ -55,7 +58,10 @@ export function withStoppedMember<Result>(
   member: StoppedMember,
   use: UseOfData<Result>,
 ): Promise<Result> {
-  return withState(env, member, async (backend, state) => {
+  return withState(env, member, async (backend, state, memberId) => {
+    if (memberId !== undefined) member.prepare?.(backend, state, memberId);
+    followClusterVersion(backend, state);
+    await backend.flush();
     const pinned = await backend.pinDurable(state.machine.applied.index);
     const image = await DatabaseImage.open(env.clock, pinned, new AbortController().signal);
     try {
@@ -74,7 +80,7 @@ export function checkStoppedMember(
   return withState(env, { ...member, scratchDirectory: "", isReadOnly: true }, async () => {});
 }
 
-type UseOfState<Result> = (backend: BufferedBackend, state: MemberState) => Promise<Result>;
+type UseOfState<Result> = (backend: BufferedBackend, state: MemberState, memberId: bigint | undefined) => Promise<Result>;
 
 async function withState<Result>(
   env: OfflineEnv,
@@ -169,27 +175,27 @@ async function withDatabase<Result>(
     const state = restoreState(env, config, { backend, assigned: undefined });
     refuseNewerData(backend, state.membership);
     const facts = databaseFacts(found, backend, state.membership);
-    if (walDirectory !== undefined) await applyLog(env, walDirectory, backend, state, facts);
+    let memberId: bigint | undefined;
+    if (walDirectory !== undefined) memberId = await applyLog(env, walDirectory, backend, state, facts);
     else if (facts.applied.index === 0) {
       const advice = "if the member was stopped during its first start, start it, and stop it once it is ready";
       throw new EmptyDatabaseError(`${facts.description} has applied no entry: it is empty; ${advice}`);
     }
-    followClusterVersion(backend, state);
     await backend.flush();
-    return await use(backend, state);
+    return await use(backend, state, memberId);
   } finally {
     await backend.close();
   }
 }
 
-/** Applies the committed entries of the log that the database does not have. */
+/** Applies the committed entries of the log that the database does not have. Returns the id of the member. */
 async function applyLog(
   { disk, digest }: OfflineEnv,
   directory: string,
   backend: BufferedBackend,
   state: MemberState,
   facts: DatabaseFacts,
-): Promise<void> {
+): Promise<bigint> {
   const { applied } = facts;
   const { mark, read, check } = await findMatchingRecord({ disk, digest }, directory, facts);
   const segments = segmentsFrom(directory, await listSegments(disk, directory), mark.index);
@@ -203,6 +209,7 @@ async function applyLog(
     applyEntry(entry, backend, state);
     if (backend.isCongested) await backend.whenRelieved();
   }
+  return decodeMetadata(log.metadata).nodeId;
 }
 
 function applyEntry(entry: Entry, backend: BufferedBackend, { machine, membership }: MemberState): void {
