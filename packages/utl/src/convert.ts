@@ -24,7 +24,7 @@ export function convertCommand(env: OfflineEnv): Command<Invocation> {
       const config = directoriesOf(flags.string("data-dir"), flags.string("wal-dir"));
       const clusterVersion = await convertToGo(env, config);
       io.out(`Go etcd, or an earlier release of etcd-ts, may start from ${config.dataDir}\n`);
-      if (isOlderLine(previousLine, clusterVersion ?? previousLine)) io.err(downgradeFirst);
+      if (isOlderLine(previousLine, clusterVersion ?? previousLine)) io.error(downgradeFirst);
     },
   };
 }

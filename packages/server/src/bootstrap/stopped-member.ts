@@ -80,7 +80,11 @@ export function checkStoppedMember(
   return withState(env, { ...member, scratchDirectory: "", isReadOnly: true }, async () => {});
 }
 
-type UseOfState<Result> = (backend: BufferedBackend, state: MemberState, memberId: bigint | undefined) => Promise<Result>;
+type UseOfState<Result> = (
+  backend: BufferedBackend,
+  state: MemberState,
+  memberId: bigint | undefined,
+) => Promise<Result>;
 
 async function withState<Result>(
   env: OfflineEnv,
