@@ -4,10 +4,13 @@
  *
  *   node build/scripts/soak.js etcd-tests [--package common|e2e] [--run REGEXP] [--side server|client] [--jobs 1]
  *   node build/scripts/soak.js etcd-tests --sample
+ *   node build/scripts/soak.js etcd-tests --upgrades [--run REGEXP] [--jobs 1]
+ *
+ * `--upgrades` runs only the tests that need the last release, and only with our etcd. It needs `build.sh 3.6 e2e.test`.
  */
 
 import { parseArgs } from "node:util";
-import { exceptions } from "../../tests/interop/etcd-tests/exceptions.js";
+import { type Exception, exceptions } from "../../tests/interop/etcd-tests/exceptions.js";
 import { type Outcome, type Side, TestPackage } from "../../tests/interop/etcd-tests/test-package.js";
 import type { SoakResult } from "../soak.js";
 
@@ -20,9 +23,12 @@ const sample: readonly (readonly [name: string, side: Side])[] = [
   ["TestAuthWriteKey", "client"],
   ["TestWatch", "client"],
 ];
+const upgrades = /^Test(ReleaseUpgrade|ClusterUpgrade|Downgrade(Upgrade|Cancellation)|MixVersions|V2DeprecationSnapshot)/;
 const programs: Readonly<Record<Side, string>> = { go: "Go's programs", server: "our etcd", client: "our etcdctl" };
 const shownLines = 30;
 const shownColumns = 400;
+
+type Totals = Record<Outcome["result"], number>;
 
 export async function run(args: string[]): Promise<SoakResult> {
   const { values } = parseArgs({
@@ -33,18 +39,19 @@ export async function run(args: string[]): Promise<SoakResult> {
       side: { type: "string" },
       jobs: { type: "string", default: "1" },
       sample: { type: "boolean", default: false },
+      upgrades: { type: "boolean", default: false },
     },
   });
-  const tests = new TestPackage(values.package);
+  const tests = new TestPackage(values.upgrades ? "e2e" : values.package);
   try {
     if (values.sample) return await runSample(tests);
     const sides = (["server", "client"] as const).filter((side) => values.side === undefined || values.side === side);
     const wanted = new RegExp(values.run);
-    const names = tests.functions().filter((name) => wanted.test(name));
+    const names = tests.functions().filter((name) => wanted.test(name) && (!values.upgrades || upgrades.test(name)));
     const totals = { passed: 0, failed: 0, skipped: 0 };
     const work = async (): Promise<void> => {
       for (let name = names.shift(); name !== undefined; name = names.shift()) {
-        await compare(tests, name, sides, totals);
+        await (values.upgrades ? runUpgrade(tests, name, totals) : compare(tests, name, sides, totals));
       }
     };
     await Promise.all(Array.from({ length: Number(values.jobs) }, work));
@@ -58,20 +65,30 @@ async function runSample(tests: TestPackage): Promise<SoakResult> {
   // etcd's own switch: each function with two clusters instead of three.
   process.env["E2E_TEST_MINIMAL"] = "true";
   const totals = { passed: 0, failed: 0 };
-  for (const [name, side] of sample) {
-    const outcome = await tests.run(name, side);
-    totals[outcome.result === "passed" ? "passed" : "failed"]++;
-    console.log(`${name}: ${describeOutcome(side, outcome)}`);
-    if (outcome.result !== "passed") console.log(excerpt(outcome.output));
-  }
+  for (const [name, side] of sample) totals[await expectPass(tests, name, side)]++;
   return totals;
+}
+
+async function runUpgrade(tests: TestPackage, name: string, totals: Totals): Promise<void> {
+  const exception = exceptions[name];
+  if (exception !== undefined) console.log(`${name}: ${describeException(exception)}`);
+  totals[exception === undefined ? await expectPass(tests, name, "server") : "skipped"]++;
+}
+
+/** A test that skips itself counts as failed. */
+async function expectPass(tests: TestPackage, name: string, side: Side): Promise<"passed" | "failed"> {
+  const outcome = await tests.run(name, side);
+  console.log(`${name}: ${describeOutcome(side, outcome)}`);
+  if (outcome.result === "passed") return "passed";
+  console.log(excerpt(outcome.output));
+  return "failed";
 }
 
 async function compare(
   tests: TestPackage,
   name: string,
   sides: readonly Side[],
-  totals: { passed: number; failed: number; skipped: number },
+  totals: Totals,
 ): Promise<void> {
   const exception = exceptions[name];
   const able = sides.filter((side) => side !== "server" || exception === undefined);
@@ -92,9 +109,13 @@ async function compare(
   }
   if (able.length < sides.length && exception !== undefined) {
     totals.skipped++;
-    parts.push(`${programs.server} cannot: it ${exception.reason} (instead: ${exception.instead})`);
+    parts.push(describeException(exception));
   }
   console.log([`${name}: ${parts.join(", ")}`, ...failures].join("\n"));
+}
+
+function describeException({ reason, instead }: Exception): string {
+  return `${programs.server} cannot: it ${reason} (instead: ${instead})`;
 }
 
 function describeOutcome(side: Side, { result, seconds }: Outcome): string {

@@ -3,7 +3,8 @@
 #
 #   build.sh              Go etcd of go/go.mod: etcd (also as "server"), etcdctl, etcdutl
 #   build.sh debian       besides, Debian's etcd 3.4: debian/etcd, debian/etcdctl
-#   build.sh 3.6          besides, Go etcd of go36/go.mod: etcd-3.6
+#   build.sh 3.6          besides, Go etcd of go36/go.mod: etcd-3.6, etcdutl-3.6
+#   build.sh 3.5          besides, Go etcd of go35/go.mod: etcd-3.5
 #   build.sh common.test  besides, a package of etcd's own tests, of etcd-tests/go.mod: etcd-tests/common.test
 #   build.sh e2e.test     likewise
 #   build.sh common-proxy.test  the same with an `etcd grpc-proxy` before each member
@@ -139,9 +140,10 @@ build_prometheus() {
   )
 }
 
-build_line_before() {
-  if [ ! -x "$bin/etcd-3.6" ]; then
-    (cd go36 && CGO_ENABLED=0 go build -mod=readonly -trimpath -o "$bin/etcd-3.6" go.etcd.io/etcd/server/v3)
+# Takes the directory of the pins, etcd's module, and the name of the program.
+build_older() {
+  if [ ! -x "$bin/$3" ]; then
+    (cd "$1" && CGO_ENABLED=0 go build -mod=readonly -trimpath -o "$bin/$3" "go.etcd.io/etcd/$2/v3")
   fi
 }
 
@@ -179,7 +181,11 @@ for part in "$@"; do
   containerd) unpack_containerd ;;
   chromium) install_chromium ;;
   fuse) build_fuse ;;
-  3.6) build_line_before ;;
+  3.6)
+    build_older go36 server etcd-3.6
+    build_older go36 etcdutl etcdutl-3.6
+    ;;
+  3.5) build_older go35 server etcd-3.5 ;;
   otlp) build_otlp ;;
   prometheus) build_prometheus ;;
   *.test) build_tests "$part" ;;

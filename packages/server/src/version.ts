@@ -19,6 +19,11 @@ export function isOlderLine(a: string, b: string): boolean {
   return aMajor < bMajor || (aMajor === bMajor && aMinor < bMinor);
 }
 
+/** Whether a peer that reports this version may not share a cluster with this server. An unreadable version proves nothing. */
+export function isUnsupportedPeer(version: string): boolean {
+  return /^\d+\.\d+\./.test(version) && isOlderLine(version, previousLine);
+}
+
 function lineOf(version: string): readonly [major: number, minor: number] {
   const [major = 0, minor = 0] = version.split(".").map(Number);
   return [major, minor];

@@ -51,6 +51,9 @@ export class TestPackage {
         const from = programs.includes(program) ? join(repository, "bin") : foreignPrograms;
         symlinkSync(join(from, program), join(this.#directory, side, program));
       }
+      // The tests of upgrades skip themselves unless `build.sh 3.6` has made it. Other packages would repeat every test with it.
+      const lastRelease = join(this.#directory, side, "etcd-last-release");
+      if (name === "e2e") symlinkSync(join(foreignPrograms, "etcd-3.6"), lastRelease);
     }
   }
 

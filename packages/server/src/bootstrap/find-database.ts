@@ -31,6 +31,8 @@ export interface FoundDatabase {
   readonly directory: string;
   /** Names the file that the rows come from, for use in messages. */
   readonly description: string;
+  /** Whether it was made from the database of Go etcd just now. */
+  readonly isImported: boolean;
   /** The database matches the log: one that was built just now becomes the live one. */
   accept(): Promise<void>;
   /** The database is closed and will not be used: one that was built just now is removed. */
@@ -48,7 +50,7 @@ export async function findDatabase(env: DatabaseEnv, directories: MemberDirector
   const database = await env.openDatabase(directory, { mustExist: true });
   const nothing = async (): Promise<void> => {};
   const accept = database.format === 1 ? nothing : () => requireCurrentFormat(disk, memberDirectory);
-  return { database, directory, description: describeFile(directory), accept, abandon: nothing };
+  return { database, directory, description: describeFile(directory), isImported: false, accept, abandon: nothing };
 }
 
 export function describeFile(directory: string): string {
@@ -84,7 +86,8 @@ async function buildFirstDatabase(env: DatabaseEnv, directories: MemberDirectori
   try {
     const description = await importGoDatabase(env, { ...directories, database });
     const accept = (): Promise<void> => finishFirstDatabase(disk, memberDirectory, directory);
-    return { database, directory, description, accept, abandon };
+    const isImported = await hasGoDatabase(disk, memberDirectory);
+    return { database, directory, description, isImported, accept, abandon };
   } catch (error) {
     await database.close();
     await abandon();

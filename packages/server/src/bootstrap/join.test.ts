@@ -8,14 +8,14 @@ const configured = new Map(["m1", "m2", "m3"].map((name) => [name, [`http://${na
 const options = { name: "m3", maxLearners: 1 };
 
 /** A network in which each member tells the members that it knows. */
-function env(known: Readonly<Record<string, readonly string[] | undefined>>): Env {
+function env(known: Readonly<Record<string, readonly string[] | undefined>>, version = "3.7"): Env {
   const post = async ({ url }: { readonly url: string }) => {
     const { hostname, pathname } = new URL(url);
     const members = known[hostname];
     if (members === undefined) throw new Error("connection refused");
     const texts: Record<string, string> = {
       "/members": `[${members.join(",")}]`,
-      "/version": '{"etcdserver":"3.7.3","etcdcluster":"3.7.0"}',
+      "/version": `{"etcdserver":"${version}.3","etcdcluster":"${version}.0"}`,
       "/downgrade/enabled": "false",
     };
     const body = new TextEncoder().encode(texts[pathname]);
@@ -50,6 +50,13 @@ test("when none knows it, the reason is what the first one told", async () => {
   const others = [...old, member("x9")];
   await expect(joinCluster(env({ m1: old, m2: others }), configured, options)).rejects.toThrow(unequal);
   await expect(joinCluster(env({ m2: old }), configured, options)).rejects.toThrow(unequal);
+});
+
+test("a cluster of 3.6 is joined, and one of 3.5 is refused with the step to take", async () => {
+  expect((await joinCluster(env({ m2: all }, "3.6"), configured, options)).self.name).toBe("m3");
+  await expect(joinCluster(env({ m2: all }, "3.5"), configured, options)).rejects.toThrow(
+    /member 32 runs etcd 3\.5\.3.*upgrade every member of Go etcd to 3\.6/,
+  );
 });
 
 test("nobody answers", async () => {

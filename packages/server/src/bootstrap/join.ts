@@ -14,8 +14,8 @@ import { difference, isSameText } from "../config/peer-urls.js";
 import type { Env } from "../env.js";
 import { hexId, parseHexId } from "../peers/identity.js";
 import { parseMembers } from "../peers/member-list.js";
-import { replaceOrRestore, withAdvice } from "../storage/recovery-advice.js";
-import { serverVersion } from "../version.js";
+import { replaceOrRestore, upgradeFirst, withAdvice } from "../storage/recovery-advice.js";
+import { isUnsupportedPeer, serverVersion } from "../version.js";
 
 /** The cluster as one of its members described it. */
 export interface ExistingCluster {
@@ -179,6 +179,7 @@ async function isCompatible(env: Env, members: readonly Member[]): Promise<boole
   for (const member of others) {
     if (member.isLearner && isKnown) break;
     const body = await askAny(env, member.peerUrls, "/version");
+    refuseOlderPeer(member, body ?? "");
     const version = /"etcdcluster"\s*:\s*"(\d+)\.(\d+)\./.exec(body ?? "");
     if (version === null) continue;
     const fits = version[1] === "3" && Number(version[2]) >= lowest && Number(version[2]) <= minor;
@@ -190,6 +191,14 @@ async function isCompatible(env: Env, members: readonly Member[]): Promise<boole
     isKnown = true;
   }
   return isKnown;
+}
+
+/** `body` is the member's response to `/version`. Throws `BootstrapError`. */
+function refuseOlderPeer({ id }: Member, body: string): void {
+  const [, version = ""] = /"etcdserver"\s*:\s*"([^"]{1,32})"/.exec(body) ?? [];
+  if (!isUnsupportedPeer(version)) return;
+  const finding = `member ${hexId(id)} runs etcd ${version}, which cannot share a cluster with ${serverVersion}`;
+  throw new BootstrapError(withAdvice(finding, `start Go etcd in the place of this member; ${upgradeFirst}`));
 }
 
 /** The text of the first response. */

@@ -20,6 +20,7 @@ import { checkConfiguredMember } from "./configured-member.js";
 import { type DiscoveryService, discoverMembers } from "./discovery.js";
 import type { MemberDirectories } from "./find-database.js";
 import { forceNewCluster } from "./force-new-cluster.js";
+import { refuseOlderCluster, refuseWrongMembers } from "./import-checks.js";
 import { checkForgotNothing, checkLearners, checkNotBootstrapped, joinCluster } from "./join.js";
 import { clearLossEvidence, readLossEvidence } from "./lost-records.js";
 import { type DatabaseFacts, findMatchingRecord } from "./matching-snapshot-record.js";
@@ -55,6 +56,8 @@ export interface LogOptions extends WalOptions {
 export interface RestoredState {
   readonly facts: DatabaseFacts;
   readonly membership: Membership;
+  /** Whether this start has made the database from that of Go etcd. */
+  readonly isImported?: boolean;
 }
 
 export async function openLog(
@@ -84,14 +87,17 @@ async function openChecked(
   env: Env,
   directories: MemberDirectories,
   config: MemberConfig,
-  { facts, membership }: RestoredState,
+  { facts, membership, isImported }: RestoredState,
   options: LogOptions,
 ): Promise<{ readonly mark: SnapshotMark; readonly opened: OpenedWal }> {
   const { mark, read, check } = await findMatchingRecord(env, directories.walDirectory, facts);
   const acceptsLoss = config.forceNewCluster || config.unsafeRejoin;
   const evidence = acceptsLoss ? undefined : await readLossEvidence(env.disk, directories);
   const checkAll = (contents: LogContents): void => {
+    const data = { dataDir: config.dataDir, membership, index: facts.applied.index, mark, log: contents };
+    if (isImported) refuseOlderCluster(data);
     check(contents);
+    if (isImported && !config.forceNewCluster) refuseWrongMembers(data);
     evidence?.check(contents);
     const memberId = decodeMetadata(contents.metadata).nodeId;
     checkConfiguredMember(config, membership, { directory: directories.walDirectory, memberId });

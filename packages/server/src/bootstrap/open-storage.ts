@@ -18,9 +18,11 @@ import { explainWalError } from "../storage/recovery-advice.js";
 import { finishSwitch } from "../storage/snapshot/finish-switch.js";
 import { databaseFacts } from "./database-facts.js";
 import { findDatabase, type MemberDirectories } from "./find-database.js";
+import { DatabaseBehindLogError } from "./matching-snapshot-record.js";
 import { refuseMisplacedLog } from "./misplaced-log.js";
 import { type LogOptions, type OpenedLog, openLog } from "./open-log.js";
 import { retireOtherDatabases } from "./other-databases.js";
+import { forgetOutdatedImport } from "./outdated-import.js";
 import { type RestoreParts, refuseNewerData, restoreState } from "./restore-state.js";
 
 export interface StorageOptions extends Omit<RestoreParts, "backend"> {
@@ -44,9 +46,14 @@ export function openStorage(
   directories: MemberDirectories,
   options: StorageOptions,
 ): Promise<OpenedStorage> {
-  return open(env, config, directories, options).catch((error: unknown) => {
-    throw explainWalError(error);
-  });
+  return open(env, config, directories, options)
+    .catch(async (error: unknown) => {
+      if (!(error instanceof DatabaseBehindLogError && (await forgetOutdatedImport(env, directories)))) throw error;
+      return open(env, config, directories, options);
+    })
+    .catch((error: unknown) => {
+      throw explainWalError(error);
+    });
 }
 
 async function open(
@@ -73,7 +80,7 @@ async function open(
     refuseNewerData(live.backend, membership);
     const facts = databaseFacts(found, live.backend, membership);
     if (facts.applied.term === 1) await refuseMisplacedLog(env, config, facts.owner);
-    log = await openLog(env, directories, config, { facts, membership }, options.log);
+    log = await openLog(env, directories, config, { facts, membership, isImported: found.isImported }, options.log);
     const { metadata, lastIndex } = log.wal;
     const { owner } = facts;
     if (owner === undefined || compareBytes(owner, metadata) !== 0) await writeOwner(live.database, metadata);

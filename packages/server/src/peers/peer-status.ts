@@ -7,10 +7,13 @@
 
 import type { Clock, Logger } from "../env.js";
 import type { PeerMetrics } from "../metrics/member-metrics.js";
+import { isUnsupportedPeer } from "../version.js";
 import { hexId, priorityIn, retriesHeader } from "./identity.js";
 
 /** Two in each direction. */
 const streamsPerPeer = 4;
+/** Characters of a peer's version that are kept. */
+const versionLengthMax = 32;
 
 export class PeerStatus {
   readonly metrics: PeerMetrics;
@@ -60,6 +63,17 @@ export class PeerStatus {
   introduced(headers: Readonly<Record<string, string>>): void {
     this.supportsRetries = headers[retriesHeader] === "1";
     this.leaderPriority = priorityIn(headers);
+    this.#noteVersion((headers["x-server-version"] ?? "").slice(0, versionLengthMax));
+  }
+
+  /** An unsupported peer keeps its streams, because the quorum may depend on it. */
+  #noteVersion(version: string): void {
+    if (version === this.metrics.serverVersion) return;
+    this.metrics.serverVersion = version;
+    if (!isUnsupportedPeer(version)) return;
+    const message =
+      "a peer runs etcd 3.5 or older, which cannot share a cluster with 3.7; upgrade it to Go etcd 3.6; see docs/operations/move.md";
+    this.#logger.log("error", message, { "peer-id": hexId(this.#id), "peer-version": version });
   }
 
   streamOpened(): void {

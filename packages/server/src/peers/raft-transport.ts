@@ -265,7 +265,6 @@ export class RaftTransport {
     if (parseHexId(request.headers["x-raft-to"]) !== this.#options.local.memberId) {
       return this.#refuse(request, 412, "to field mismatch");
     }
-    this.metricsOf(id).serverVersion = (request.headers["x-server-version"] ?? "").slice(0, versionLengthMax);
     peer.status.introduced(request.headers);
     const headers = {
       ...this.#clusterHeader(),
@@ -276,9 +275,6 @@ export class RaftTransport {
     peer.attach(kind, request.openBody(200, headers, this.#options.writeTimeoutMs));
   }
 }
-
-/** Characters of a peer's version that are kept. */
-const versionLengthMax = 32;
 
 function streamKind(path: string): StreamKind | undefined {
   if (/^\/raft\/stream\/msgapp\/[^/]+$/.test(path)) return "append";

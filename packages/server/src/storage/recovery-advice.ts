@@ -25,6 +25,10 @@ export const replaceOrForce: string =
   `${replace}; otherwise ${restore}, or accept the loss of committed writes with --force-new-cluster or ` +
   `--unsafe-rejoin; see ${guide}`;
 
+/** The way out of a cluster of etcd 3.5 or older. */
+export const upgradeFirst: string =
+  "upgrade every member of Go etcd to 3.6 before you move any to etcd-ts; see docs/operations/move.md";
+
 /** The way out for a learner whose leader still counts on the entries that it has lost. `id` is hexadecimal. */
 export function addLearnerAgain(id: string, { replica }: { readonly replica?: boolean | undefined }): string {
   return (
