@@ -1,6 +1,8 @@
 /**
  * Writes the fixtures of tests/e2e/go-data.test.ts: for Go etcd 3.5 and then 3.6, the data directory of a member that was
  * killed, and a snapshot of it. It needs `tests/interop/build.sh 3.5 3.6`.
+ *
+ *   node build/scripts/keep-go-data.js
  */
 
 import { rmSync, truncateSync, writeFileSync } from "node:fs";

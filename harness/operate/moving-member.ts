@@ -2,8 +2,8 @@
 
 import { rmSync } from "node:fs";
 import { EtcdClient } from "@etcd-ts/client";
-import { Authority } from "../certificates/authority.js";
 import { until } from "../cluster/cluster.js";
+import { OpensslAuthority } from "../kubernetes/node/certificates.js";
 import { freePort } from "../ports.js";
 import { ourTool } from "./our-tool.js";
 import { type Flags, type Kind, Program } from "./program.js";
@@ -23,9 +23,9 @@ export class MovingMember {
   readonly client: EtcdClient;
   /** They apply to the next start. */
   readonly flags: Record<string, string | undefined>;
-  readonly #authority: Authority;
+  readonly #authority: OpensslAuthority;
 
-  private constructor(program: Program, authority: Authority, metricsPort: number, flags: Flags) {
+  private constructor(program: Program, authority: OpensslAuthority, metricsPort: number, flags: Flags) {
     const clientUrl = `https://127.0.0.1:${program.port}`;
     const [own, root] = [authority.sign(program.name), authority.sign("root")];
     this.program = program;
@@ -54,7 +54,7 @@ export class MovingMember {
   /** Starts a cluster of one. */
   static async found(kind: Kind, flags: Flags): Promise<MovingMember> {
     const program = await Program.place(kind);
-    const member = new MovingMember(program, new Authority(program.directory, "ca"), await freePort(), flags);
+    const member = new MovingMember(program, new OpensslAuthority(program.directory), await freePort(), flags);
     await member.start(kind);
     return member;
   }
@@ -78,10 +78,11 @@ export class MovingMember {
   }
 
   /** Rejects with the member's reason if it does not come to serve clients. */
-  async start(as: Kind, flags: Flags = {}): Promise<void> {
+  async start(as: Kind): Promise<void> {
     const { program } = this;
-    if (await program.start({ ...this.flags, ...flags }, { as }).ready()) return;
-    throw new Error(`${program.name} as ${as}: ${await program.ended()}: ${program.reason}`);
+    if (await program.start(this.flags, { as }).says("ready to serve client requests", patienceMs)) return;
+    const end = await program.ended();
+    throw new Error(`${program.name} as ${as}: ${end}: ${end === "runs on" ? program.log : program.reason}`);
   }
 
   /** Returns what the command printed. */

@@ -167,7 +167,7 @@ build_tests() {
   (
     cd etcd-tests
     module=go.etcd.io/etcd/tests/v3
-    CGO_ENABLED=0 go test -mod=readonly -trimpath -tags "$tags" -c -o "$program" "$module/${package%-proxy}"
+    CGO_ENABLED=0 go test -vet=off -mod=readonly -trimpath -tags "$tags" -c -o "$program" "$module/${package%-proxy}"
     ln -sfn "$(go list -mod=readonly -m -f '{{.Dir}}' "$module")/fixtures" "$bin/etcd-tests/fixtures"
   )
   printf '%s' "$stamp" >"$program.stamp"

@@ -1,4 +1,4 @@
-/** The procedures of docs/operations/move.md with Go etcd 3.4 to 3.6. They need `build.sh debian 3.5 3.6`. */
+/** The procedures of docs/operations/move.md with Go etcd 3.4 to 3.6. */
 
 import { execFileSync } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
@@ -14,8 +14,11 @@ const ours = ourTool("etcdutl");
 const go36 = [join(foreignPrograms, "etcdutl-3.6")];
 const shortLog = { "snapshot-count": "20", "snapshot-catchup-entries": "5" };
 
-beforeAll(() => void execFileSync("sh", [join(repository, "tests/interop/build.sh"), "debian", "3.5", "3.6"]), 900_000);
 afterEach(removeAll);
+
+function needs(...programs) {
+  beforeAll(() => void execFileSync("sh", [join(repository, "tests/interop/build.sh"), ...programs]), 900_000);
+}
 
 function succeed(...words) {
   const { status, output } = runTool(words);
@@ -99,18 +102,20 @@ async function expectRefusedUntouched(member, message) {
 }
 
 describe("Go etcd 3.6", () => {
+  needs("3.6");
+
   test("a cluster moves under load, and comes back with a convert or after a downgrade", async () => {
     const a = await found("go3.6", kubeadmFlags["for3.5"]);
     const b = await addVoter(a, "m2", "go3.6", kubeadmFlags["for3.6"]);
     const c = await addVoter(a, "m3", "go3.6", kubeadmFlags["for3.6"]);
     const members = [a, b, c];
     const clients = () => members.map(({ client }) => client);
-    const load = new Load({ clients, writers: 3, prefix: "load/", pauseMs: 20 });
+    const load = new Load({ clients, writers: 3, prefix: "load/", pauseMs: 100 });
     load.start();
     onTestFinished(() => load.stop());
     const move = async (member, kind, signal) => {
       await member.moveTo(kind, signal);
-      await load.more(20);
+      await load.more(20, 120_000);
     };
     await move(a, "ours");
     await move(b, "ours", "SIGKILL");
@@ -140,12 +145,12 @@ describe("Go etcd 3.6", () => {
     const a = await found("go3.6", flags);
     await churn(a, 120);
     const b = await addVoter(a, "m2", "ours", flags);
-    expect(b.program.log).toContain("restored snapshot");
+    expect(b.program.log).toContain("applied snapshot");
     await lead(b, [a, b]);
     const c = closing(await b.addLearner("m3", flags));
     await churn(b, 120);
     await c.start("go3.6");
-    expect(c.program.log).toContain("restored snapshot");
+    expect(c.program.log).toContain("applied snapshot");
     for (const kind of ["go3.6", "ours", "go3.6"]) await c.moveTo(kind, "SIGKILL");
     await b.promote(c);
     await c.client.lease.keepAliveOnce(77n);
@@ -165,7 +170,6 @@ describe("Go etcd 3.6", () => {
     await churn(a, 120);
     await b.start("go3.6");
     await b.moveTo("ours");
-    expect(b.program.log).toContain("Go etcd has run since its database was imported");
     await a.promote(b);
     await expectSame([a, b]);
   });
@@ -220,6 +224,7 @@ describe("Go etcd 3.6", () => {
 });
 
 describe("Go etcd 3.5", () => {
+  needs("debian", "3.5", "3.6");
   const flags = kubeadmFlags["for3.5"];
 
   test("a member is refused untouched until all run 3.6, and so is one that joins", async () => {

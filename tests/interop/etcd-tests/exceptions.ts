@@ -10,6 +10,9 @@ export interface Exception {
 
 const database = "reads or damages the live database as a bbolt file";
 const corruption: Exception = { reason: database, instead: "tests/long/corruption.test.ts" };
+const olderVersions = "tests/interop/older-versions.test.ts";
+const unconverted: Exception = { reason: "starts 3.6 on our directory without a convert", instead: olderVersions };
+const snapFiles: Exception = { reason: "reads Go's .snap files, which only a convert writes", instead: olderVersions };
 
 export const exceptions: Readonly<Record<string, Exception>> = {
   TestAuthority: {
@@ -25,6 +28,14 @@ export const exceptions: Readonly<Record<string, Exception>> = {
   TestBreakConsistentIndexNewerThanSnapshot: { reason: database, instead: "packages/server/src/start" },
   TestForceNewCluster_MemberCount: { reason: `${database}, at its end`, instead: "TestForceNewCluster" },
   TestEtctlutlMigrate: { reason: `${database}, by Go's etcdutl`, instead: "tests/long/etcdutl.test.ts" },
+  TestDowngradeUpgradeClusterOf1: unconverted,
+  TestDowngradeUpgrade2InClusterOf3: unconverted,
+  TestDowngradeUpgradeClusterOf3: unconverted,
+  TestDowngradeCancellationAfterDowngrading1InClusterOf3: unconverted,
+  TestDowngradeCancellationAfterDowngrading2InClusterOf3: unconverted,
+  TestDowngradeUpgradeClusterOf1WithSnapshot: snapFiles,
+  TestDowngradeUpgradeClusterOf3WithSnapshot: snapFiles,
+  TestV2DeprecationSnapshotMatches: snapFiles,
   TestNoMetricsMissing: {
     reason: "wants the metrics of Go's runtime, go_*; it misses no others",
     instead: "tests/interop/metrics.test.ts",

@@ -18,11 +18,9 @@ import { explainWalError } from "../storage/recovery-advice.js";
 import { finishSwitch } from "../storage/snapshot/finish-switch.js";
 import { databaseFacts } from "./database-facts.js";
 import { findDatabase, type MemberDirectories } from "./find-database.js";
-import { DatabaseBehindLogError } from "./matching-snapshot-record.js";
 import { refuseMisplacedLog } from "./misplaced-log.js";
 import { type LogOptions, type OpenedLog, openLog } from "./open-log.js";
 import { retireOtherDatabases } from "./other-databases.js";
-import { forgetOutdatedImport } from "./outdated-import.js";
 import { type RestoreParts, refuseNewerData, restoreState } from "./restore-state.js";
 
 export interface StorageOptions extends Omit<RestoreParts, "backend"> {
@@ -46,14 +44,9 @@ export function openStorage(
   directories: MemberDirectories,
   options: StorageOptions,
 ): Promise<OpenedStorage> {
-  return open(env, config, directories, options)
-    .catch(async (error: unknown) => {
-      if (!(error instanceof DatabaseBehindLogError && (await forgetOutdatedImport(env, directories)))) throw error;
-      return open(env, config, directories, options);
-    })
-    .catch((error: unknown) => {
-      throw explainWalError(error);
-    });
+  return open(env, config, directories, options).catch((error: unknown) => {
+    throw explainWalError(error);
+  });
 }
 
 async function open(

@@ -145,15 +145,10 @@ export async function requireCurrentFormat(disk: Disk, member: string): Promise<
 /** Removes the live database, once its replacement is durable. */
 export async function removeCurrent(disk: Disk, member: string): Promise<void> {
   const current = await currentDatabase(disk, member);
-  await forgetCurrent(disk, member);
+  await disk.remove(`${member}/${currentName}`);
+  await disk.syncDirectory(member);
   if (current !== undefined) await disk.remove(current);
   await removeLeftovers(disk, member);
-  await disk.syncDirectory(member);
-}
-
-/** Removes CURRENT, and keeps the database that it names. */
-export async function forgetCurrent(disk: Disk, member: string): Promise<void> {
-  await disk.remove(`${member}/${currentName}`);
   await disk.syncDirectory(member);
 }
 
