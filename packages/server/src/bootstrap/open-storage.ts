@@ -73,7 +73,7 @@ async function open(
     refuseNewerData(live.backend, membership);
     const facts = databaseFacts(found, live.backend, membership);
     if (facts.applied.term === 1) await refuseMisplacedLog(env, config, facts.owner);
-    log = await openLog(env, directories, config, { facts, membership }, options.log);
+    log = await openLog(env, directories, config, { facts, membership, isImported: found.isImported }, options.log);
     const { metadata, lastIndex } = log.wal;
     const { owner } = facts;
     if (owner === undefined || compareBytes(owner, metadata) !== 0) await writeOwner(live.database, metadata);
