@@ -127,7 +127,7 @@ async function descentOf(found: Survey, unproven: Beginning["unproven"]): Promis
 const skewMsMax = 5000;
 
 /** Whether the member's journal shows that it was at the position of the history's last file at that file's time. */
-function hasPassed({ newest }: History, journal: MemberJournal | undefined): boolean {
+export function hasPassed({ newest }: History, journal: MemberJournal | undefined): boolean {
   if (journal === undefined) return false;
   const { start, end, timestamps } = journal;
   const index = newest.origin?.index;
