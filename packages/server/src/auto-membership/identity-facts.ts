@@ -12,9 +12,6 @@ export function gatherFacts(own: OwnIdentity, contacts: readonly Contact[], situ
   const witnesses = witnessesIn(own, contacts);
   const peers = witnesses.filter(({ role }) => role === "peer");
   const others = witnesses.filter(({ role }) => role === "other-cluster");
-  const isVouchedFor = peers.some(vouches);
-  // A forced start removes all other members. That does not count while this member's own cluster is at work.
-  const accusers = peers.filter((peer) => !(isVouchedFor && peer.isSubjectRemoved && isForcedApart(own, peer)));
   const taken = earlier?.kind === "duplicate" ? earlier : undefined;
   const place = placeOf(own, peers, taken);
   // Both copies of a member may advertise the same URL. Only a request that arrives shows which of them has it.
@@ -22,10 +19,10 @@ export function gatherFacts(own: OwnIdentity, contacts: readonly Contact[], situ
   const isLostLeader = ({ id, url }: Witness): boolean =>
     idOf(id) === lostLeaderId && listsAt(own.members, lostLeaderId, url);
   return {
-    ...{ ...situation, own, place, isVouchedFor, isSoleVoter: isSoleVoter(own) },
+    ...{ ...situation, own, place, isVouchedFor: peers.some(vouches), isSoleVoter: isSoleVoter(own) },
     otherLeader: otherLeader && !own.removedIds.includes(otherLeader.id) ? otherLeader : undefined,
-    remover: accusers.find((peer) => hasRemoved(own, peer)),
-    peerAhead: accusers.find((peer) => showsLostEntries(own, peer)),
+    removers: peers.filter((peer) => hasRemoved(own, peer)),
+    peersAhead: peers.filter((peer) => showsLostEntries(own, peer)),
     isRemovedByLeader: witnesses.some(
       (each) => isLostLeader(each) && each.isSameCluster && each.isSubjectRemoved && !isForcedApart(own, each),
     ),

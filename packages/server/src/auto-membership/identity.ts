@@ -36,10 +36,10 @@ export interface IdentityFacts extends Situation {
   readonly isRemovalClaimed: boolean;
   /** Its own leader says so, and has disconnected it. While the connection lasts, a copy of the leader may be speaking. */
   readonly isRemovedByLeader: boolean;
-  /** A peer that has removed this member. */
-  readonly remover: Witness | undefined;
-  /** A peer with entries that cannot have been committed without this member, although its log lacks them. */
-  readonly peerAhead: Witness | undefined;
+  /** The peers that have removed this member. */
+  readonly removers: readonly Witness[];
+  /** The peers with entries that cannot have been committed without this member, although its log lacks them. */
+  readonly peersAhead: readonly Witness[];
   readonly place: Place;
   /** `place`, where the cluster expects this member, is among this process's URLs. */
   readonly isAtPlace: boolean;
@@ -53,7 +53,7 @@ export interface IdentityFacts extends Situation {
   readonly standing: Superseded | undefined;
   /** A member of another cluster that has a leader, and runs on machines without which this one has no quorum. */
   readonly heir: Witness | undefined;
-  /** A caller that would be `remover` or `peerAhead` if it had a leader. */
+  /** A caller that would be among `removers` or `peersAhead` if it had a leader. */
   readonly leaderlessCaller: Witness | undefined;
 }
 
@@ -87,10 +87,14 @@ export const removedReason: string = "the member has been permanently removed fr
 
 /** The numbers are the rows of "The verdict" in docs/internals/automatic-membership.md. The first row that applies decides. */
 export function judgeIdentity(facts: IdentityFacts): Verdict {
-  const { own, otherLeader, remover, peerAhead, twin, standing, successor, heir, leaderlessCaller } = facts;
+  const { own, otherLeader, twin, standing, successor, heir, leaderlessCaller } = facts;
   const { isStarting = false, isUnsafeRejoin = false, isInWorkingQuorum = false, isSoleVoter, isVouchedFor } = facts;
   const wasDuplicate = facts.earlier?.kind === "duplicate";
   const keepsId = isInWorkingQuorum && !facts.isRemovedByLeader;
+  // A forced start removes all other members. That does not count while this member's own cluster is at work.
+  const counts = (peer: Witness): boolean => !(isVouchedFor && peer.isSubjectRemoved && isForcedApart(own, peer));
+  const remover = facts.removers.find(counts);
+  const peerAhead = facts.peersAhead.find(counts);
 
   // 1. Another leader calls a sole voter.
   if (isSoleVoter && otherLeader) return { ...contradictedBy(own, otherLeader), mayRun: false };

@@ -18,7 +18,7 @@ const own = { id: 1n, clusterId: 0xan, forceId: "", advertisedUrls: [] };
 const place = { urls: [], index: 10 };
 const always = {
   ...{ isSoleVoter: true, isVouchedFor: true, isAtPlace: true },
-  ...{ remover: witness, peerAhead: witness, twin: witness, successor: witness, heir: witness },
+  ...{ removers: [witness], peersAhead: [witness], twin: witness, successor: witness, heir: witness },
   leaderlessCaller: witness,
 };
 const atStart = {
@@ -29,13 +29,14 @@ const whileRunning = {
   ...{ isInWorkingQuorum: true, isRemovedByLeader: true, isReachedAtPlace: true },
   ...{ isRemovalReported: true, isRemovalClaimed: true, otherLeader: { id: 2n } },
 };
+const judge = (facts) => judgeIdentity({ own, place, removers: [], peersAhead: [], ...facts });
 const cases = [
   ...combinations({ ...always, ...atStart }).map((facts) => ({ ...facts, isStarting: true })),
   ...combinations({ ...always, ...whileRunning }),
-].map((facts) => [facts, judgeIdentity({ own, place, ...facts })]);
+].map((facts) => [facts, judge(facts)]);
 
 const wasDuplicate = (f) => f.earlier?.kind === "duplicate";
-const isRefuted = (f) => f.remover || f.peerAhead;
+const isRefuted = (f) => f.removers || f.peersAhead;
 const isDisplaced = (f) => !f.isVouchedFor && (f.successor || f.standing || f.heir);
 const isCalledAlone = (f) => f.isSoleVoter && f.otherLeader;
 const isReported = (f) => f.isRemovalReported || isCalledAlone(f);
@@ -76,7 +77,7 @@ test.each([
     (f) => f.isStarting && isRefuted(f),
     (_, verdict) => verdict.kind === "obsolete" && !verdict.mayRun,
   ],
-  ["a member that its leader has removed stops", (f) => f.isRemovedByLeader && f.remover, yields],
+  ["a member that its leader has removed stops", (f) => f.isRemovedByLeader && f.removers, yields],
   [
     "evidence stops a member that has no working quorum",
     (f) => !f.isInWorkingQuorum && hasEvidence(f) && (!f.isRemovalReported || isRefuted(f)),
@@ -108,6 +109,17 @@ test.each([
   expect(relevant.length).toBeGreaterThan(0);
   expect(relevant.find(([facts, verdict]) => !holds(facts, verdict))).toBeUndefined();
 });
+
+test.each(["removers", "peersAhead"])(
+  "a member that is vouched for ignores %s whose forced start removed it",
+  (fact) => {
+    const forced = { ...witness, forceId: "f", isSubjectRemoved: true };
+    const kindOf = (peers, isVouchedFor) => judge({ [fact]: peers, isVouchedFor, isAtPlace: true }).kind;
+    expect(kindOf([forced], true)).toBe("current");
+    expect(kindOf([forced], false)).toBe("obsolete");
+    expect(kindOf([forced, { ...forced, forceId: "" }], true)).toBe("obsolete");
+  },
+);
 
 const member = { memberId: 1n, membership: { members: () => [{ peerUrls: ["m3"] }] } };
 
