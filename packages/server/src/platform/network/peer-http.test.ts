@@ -87,12 +87,15 @@ test("a stream that is reset ends with an error, and harms nothing else", async 
   });
 });
 
-test("a reset of a stream nobody reads from yet harms nothing", async () => {
+test("a stream that is reset before anybody reads it delivers what had arrived, and then an error", async () => {
   await withPeer(streamHead, async (url, sockets) => {
     const stream = await open(createNetwork(), url);
-    stream.close();
     sockets[0]?.resetAndDestroy();
     await once(sockets[0]!, "close");
+    const received: Uint8Array[] = [];
+    const error = await new Promise((resolve) => stream.start((bytes) => received.push(bytes), resolve));
+    expect(Buffer.concat(received).toString()).toBe("abc");
+    expect(error).toBeInstanceOf(Error);
   });
 });
 
