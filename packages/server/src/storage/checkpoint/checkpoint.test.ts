@@ -249,6 +249,24 @@ test.each<[string, string, (subject: Subject) => unknown]>([
   expect(await subject.restart()).toBe(0);
 });
 
+test("changes from before an older copy was laid over the directory never enter the index", async () => {
+  const [abandoned, subject] = [await Subject.filled(), await Subject.filled()];
+  for (const key of ["a", "b"]) {
+    abandoned.store.put(key, "v");
+    await abandoned.checkpointer.stop();
+    await abandoned.restart();
+  }
+  const path = "/m/index/changes-22";
+  await (await subject.disk.open(path, "write")).write(0, [(await abandoned.disk.readFile(path))!]);
+  await subject.restart();
+  await subject.settle();
+  subject.store.put("x", "v");
+  await subject.settle();
+  subject.store.put("y", "v");
+  subject.store.backend.commit();
+  expect(await subject.restart()).toBe(1);
+});
+
 test("a file that fails to close neither fails the stop nor loses its changes", async () => {
   const subject = await Subject.filled();
   subject.store.deleteRange("k1", "k2");

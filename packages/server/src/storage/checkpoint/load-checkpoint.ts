@@ -8,6 +8,7 @@ import {
   baseFrame,
   baseName,
   changesName,
+  changesStart,
   checkpointDirectory,
   databaseIdentity,
   FrameFile,
@@ -29,6 +30,9 @@ export async function loadCheckpoint(
   try {
     if (owner === undefined || !(await env.disk.exists(`${directory}/${baseName}`))) return undefined;
     const { loader, facts } = await load(env, directory, backend, await databaseIdentity(env, memberDirectory, owner));
+    // An older copy that is laid over the directory leaves such files. A later start could take them for its own changes.
+    const stray = (await env.disk.list(directory)).find((name) => (changesStart(name) ?? 0) > loader.revision);
+    if (stray !== undefined) throw new Error(`${stray} does not continue it`);
     const loaded = { rows: loader.finish(changeLogBytesMax), facts };
     env.logger.log("info", "loaded the index checkpoint", { revision: loaded.rows.newestMain });
     return loaded;
