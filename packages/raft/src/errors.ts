@@ -14,7 +14,7 @@ export type StepRefusalCode =
   | "peer-not-found"
   /** The message breaks the protocol: no correct node sends it. */
   | "malformed"
-  /** The leader relies on entries that this node has acknowledged and no longer has: the node must stop. */
+  /** This node lacks entries that it has acknowledged, or the leader lacks committed ones: the node must stop. */
   | "log-lost";
 
 /** An input was not accepted; nothing has changed but, at most, the term. */
@@ -44,7 +44,7 @@ export function malformed(message: string): StepRefusal {
   return { code: "malformed", message: `malformed message: ${message}` };
 }
 
-/** Whether this node's own data is damaged, so that it must stop rather than go on with the next message. */
+/** Whether this node's log cannot follow the leader's, so that it must stop rather than go on with the next message. */
 export function isFatalRefusal(refusal: StepRefusal): boolean {
   return refusal.code === "log-lost";
 }

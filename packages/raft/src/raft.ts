@@ -544,6 +544,8 @@ export class Raft {
     if (fault !== undefined) return malformed(fault);
     const envelope = { from: this.id, term: this.term };
     if (index < this.log.committed) {
+      const conflict = this.#conflictWithCommitted(message);
+      if (conflict !== undefined) return conflict;
       this.post(appRespMessage(envelope, from, this.log.committed));
       return undefined;
     }
@@ -561,6 +563,23 @@ export class Raft {
     const isCommitOnly = entries.length === 0 && committed > this.log.committed;
     this.log.commitTo(committed);
     if (!isCommitOnly || !this.config.skipCommitResponses) this.post(appRespMessage(envelope, from, last));
+    return undefined;
+  }
+
+  /**
+   * A leader has every committed entry (paper §5.4), unless a voter that elected it had lost a part of its log. This node would
+   * then acknowledge entries that it does not have, and serve another history. etcd-io/raft does not check that.
+   */
+  #conflictWithCommitted({ index, logTerm, entries }: Message): StepRefusal | undefined {
+    const { committed } = this.log;
+    for (let at = index; at <= Math.min(index + entries.length, committed); at++) {
+      const term = entries[at - index - 1]?.term ?? logTerm;
+      const own = this.log.termOrZero(at);
+      // Of a compacted entry, it is only known that its term is at most that of a later one.
+      if (term === 0 || (own === 0 ? term <= this.log.termOrZero(committed) : term === own)) continue;
+      const message = `the leader's entry ${at} of term ${term} conflicts with a committed entry of this member`;
+      return { code: "log-lost", message };
+    }
     return undefined;
   }
 

@@ -193,6 +193,23 @@ describe("messages that no correct node sends", () => {
     expect(node.node.step(createMessage({ ...base, ...fields }))?.code).toBe(code);
   });
 
+  test.each([
+    ["repeats committed entries", [5, 2, [entry(2, 6), entry(3, 7)]], undefined],
+    ["repeats compacted entries", [2, 1, [entry(2, 3)]], undefined],
+    ["differs only after the commit index", [6, 2, [entry(3, 7), entry(4, 8)]], undefined],
+    ["replaces a committed entry", [6, 2, [entry(4, 7), entry(4, 8)]], "log-lost"],
+    ["replaces a committed entry before an equal one", [5, 2, [entry(3, 6), entry(3, 7)]], "log-lost"],
+    ["follows another entry than the committed one", [6, 1, []], "log-lost"],
+    ["replaces a compacted entry", [2, 1, [entry(4, 3)]], "log-lost"],
+  ])("an append that %s", (_name, [index, logTerm, entries], code) => {
+    const storage = new MemoryStorage();
+    storage.applySnapshot(snapshotAt(5, 2, votersTo(3)));
+    storage.append([entry(2, 6), entry(3, 7), entry(3, 8)]);
+    storage.setHardState({ term: 3, vote: 0n, commit: 7 });
+    const message = createMessage({ ...base, type: app, term: 4, index, logTerm, entries });
+    expect(new TestNode(storage).node.step(message)?.code).toBe(code);
+  });
+
   test("an acknowledgement beyond the leader's log", () => {
     const leader = electedLeader(3);
     const message = createMessage({ type: appResp, from: 2n, to: 1n, term: 1, index: 2 });

@@ -26,7 +26,7 @@ import { withOwner } from "../storage/backend/owner.js";
 import type { CheckpointLimits } from "../storage/checkpoint/checkpointer.js";
 import { isDamage } from "../storage/checksums/damage.js";
 import { DiskSpace } from "../storage/disk-space.js";
-import { addLearnerAgain, replaceOrForce, withAdvice } from "../storage/recovery-advice.js";
+import { addLearnerAgain, replaceOrForce, saveAndReplace, withAdvice } from "../storage/recovery-advice.js";
 import { Defragmentation } from "../storage/snapshot/defragmentation.js";
 import { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
 import { RepairFiles } from "../storage/snapshot/repair-files.js";
@@ -236,6 +236,9 @@ function recordingLoss(
       return void truncationRecorded.then(() => ports.failed(error));
     }
     if (!(error instanceof LogLostError)) return ports.failed(error);
+    // Only etcd's "tocommit" says that the loss is this member's own. Otherwise its files must stay as they are.
+    if (!error.message.startsWith("tocommit"))
+      return ports.failed(new LogLostError(withAdvice(error.message, saveAndReplace)));
     const explained = new LogLostError(withAdvice(`${error.message} Its directory is ${walDirectory}`, ports.advice()));
     if (!ports.needsNewId()) return ports.failed(explained);
     void recordLoss(env, memberDirectory, error.message).then(() => ports.failed(explained));

@@ -44,6 +44,11 @@ export function rejoinOrUnmount(walDir: string): string {
   );
 }
 
+/** The way out when the leader lacks entries that this member knows to be committed. */
+export const saveAndReplace: string =
+  "other members were started on older copies of their data, or were restored, so this member may have writes that the " +
+  `cluster has lost. Save them ("etcdutl snapshot save"). Then, ${replace}; see ${guide}`;
+
 /** The way out when CURRENT does not name any of the databases `names` in the directory `member`. */
 export function pointCurrent(member: string, names: readonly string[]): string {
   if (names.length === 0) return replaceOrRestore;
