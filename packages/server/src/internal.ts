@@ -7,6 +7,7 @@ export { SimpleTokens } from "./auth/simple-tokens.js";
 export type { MemberLimits } from "./bootstrap/bootstrap.js";
 export { liveDirectory } from "./bootstrap/find-database.js";
 export { convertToGo } from "./bootstrap/go-directory.js";
+export { isImportOutdated } from "./bootstrap/outdated-import.js";
 export { publishAttributes } from "./bootstrap/publisher.js";
 export { tryLockForReading } from "./bootstrap/reading-lock.js";
 export { writeRestoredHistory } from "./bootstrap/restored-history.js";

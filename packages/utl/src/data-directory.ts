@@ -15,6 +15,7 @@ import {
   Defragmentation,
   EmptyDatabaseError,
   importImage,
+  isImportOutdated,
   LiveDatabase,
   listSegments,
   liveDirectory,
@@ -120,7 +121,8 @@ export class DataDirectory {
 
   /** Rejects when there are databases of ours, but CURRENT names none of them. */
   async isOurs(): Promise<boolean> {
-    return (await liveDirectory(this.#env.disk, this.#member)) !== undefined;
+    if ((await liveDirectory(this.#env.disk, this.#member)) === undefined) return false;
+    return !(await isImportOutdated(this.#env, { memberDirectory: this.#member, walDirectory: this.walDirectory }));
   }
 
   /** A member that was stopped before its first commit has everything in its log. Throws any other `error` again. */
@@ -134,7 +136,9 @@ export class DataDirectory {
   async #locked<Result>(use: (directory: string) => Promise<Result>, access: Access): Promise<Result> {
     const { disk } = this.#env;
     if (!(await this.isOurs())) {
-      throw new Error(`${this.#path} is not a data directory of etcd-ts: it has no member/CURRENT`);
+      throw new Error(
+        `${this.#path} is not a data directory of etcd-ts: it has no member/CURRENT, or Go etcd has used it since`,
+      );
     }
     const lock = await this.#lock(access);
     try {

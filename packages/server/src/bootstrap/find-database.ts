@@ -14,10 +14,12 @@ import {
   listDatabases,
   removeUnfinished,
   requireCurrentFormat,
+  setAside,
 } from "../storage/backend/directory.js";
 import { pointCurrent, withAdvice } from "../storage/recovery-advice.js";
 import { hasGoDatabase, importGoDatabase } from "../storage/snapshot/import-go-database.js";
 import { Wal } from "../storage/wal/wal.js";
+import { isImportOutdated, notePath } from "./outdated-import.js";
 
 type DatabaseEnv = Omit<Env, "network">;
 
@@ -43,6 +45,7 @@ export async function findDatabase(env: DatabaseEnv, directories: MemberDirector
   const { memberDirectory } = directories;
   const directory = await liveDirectory(disk, memberDirectory);
   if (directory === undefined) return buildFirstDatabase(env, directories);
+  if (await isImportOutdated(env, directories)) return buildFirstDatabase(env, directories, directory);
   // A process that was killed may have renamed CURRENT without a sync.
   await disk.syncDirectory(memberDirectory);
   const database = await env.openDatabase(directory, { mustExist: true });
@@ -69,8 +72,15 @@ export async function liveDirectory(disk: Disk, member: string): Promise<string 
   throw new BootstrapError(withAdvice(finding, pointCurrent(member, names)));
 }
 
-/** Builds an empty database, or imports Go etcd's. The log decides whether an empty one may replace a lost one. */
-async function buildFirstDatabase(env: DatabaseEnv, directories: MemberDirectories): Promise<FoundDatabase> {
+/**
+ * Builds an empty database, or imports Go etcd's. The log decides whether an empty one may replace a lost one. `outdated` is
+ * the directory of an earlier import, which is kept, since it may have writes that Go's database lacks.
+ */
+async function buildFirstDatabase(
+  env: DatabaseEnv,
+  directories: MemberDirectories,
+  outdated?: string,
+): Promise<FoundDatabase> {
   const { disk } = env;
   const { memberDirectory, walDirectory } = directories;
   if ((await disk.exists(`${memberDirectory}/snap/db/.`)) && !(await Wal.exists(disk, walDirectory))) {
@@ -83,7 +93,14 @@ async function buildFirstDatabase(env: DatabaseEnv, directories: MemberDirectori
   const database = await env.openDatabase(directory);
   try {
     const description = await importGoDatabase(env, { ...directories, database });
-    const accept = (): Promise<void> => finishFirstDatabase(disk, memberDirectory, directory);
+    const accept = async (): Promise<void> => {
+      await finishFirstDatabase(disk, memberDirectory, directory);
+      if (outdated !== undefined && (await disk.exists(outdated))) {
+        const message = "kept the database of an earlier import; remove it if it is not needed";
+        env.logger.log("warn", message, { path: await setAside(disk, outdated) });
+      }
+      if (await hasGoDatabase(disk, memberDirectory)) await disk.remove(notePath(memberDirectory));
+    };
     return { database, directory, description, accept, abandon };
   } catch (error) {
     await database.close();

@@ -24,10 +24,9 @@ import { findLatestMark } from "../storage/wal/log-reader.js";
 import { Wal } from "../storage/wal/wal.js";
 import { crashCountPath } from "./crash-counter.js";
 import { liveDirectory } from "./find-database.js";
+import { isImportOutdated, notePath } from "./outdated-import.js";
 import { type OfflineEnv, withStoppedMember } from "./stopped-member.js";
 
-/** A Go member logs the names of unknown files in its data directory, so the name itself must carry the advice. */
-const noteName = "RUN_etcdutl_convert_BEFORE_GO_ETCD";
 const note = `This is the data directory of a member of etcd-ts. Go etcd starts from it after
 
   etcdutl convert --data-dir DIRECTORY [--wal-dir DIRECTORY]
@@ -48,7 +47,7 @@ export async function markAsOurs(disk: Disk, dataDir: string): Promise<void> {
     await disk.rename(`${snap}/db`, former);
   }
   await disk.makeDirectory(`${snap}/db`);
-  const file = await disk.open(`${dataDir}/${noteName}`, "write");
+  const file = await disk.open(notePath(`${dataDir}/member`), "write");
   await file.write(0, [encodeUtf8(note)]).finally(() => file.close());
 }
 
@@ -57,7 +56,8 @@ export async function convertToGo(env: OfflineEnv, config: MemberConfig): Promis
   const { disk } = env;
   const member = `${config.dataDir}/member`;
   const directory = await liveDirectory(disk, member);
-  if (directory === undefined) {
+  const walDirectory = config.walDir ?? `${member}/wal`;
+  if (directory === undefined || (await isImportOutdated(env, { memberDirectory: member, walDirectory }))) {
     throw new BootstrapError(`${config.dataDir} is no data directory of etcd-ts: Go etcd may start from it as it is`);
   }
   // Go's format has no place for the finding.
@@ -67,15 +67,17 @@ export async function convertToGo(env: OfflineEnv, config: MemberConfig): Promis
   await disk.makeDirectory(snap);
   await withStoppedMember(env, { config, scratchDirectory: `${snap}/tmp` }, async (image, membership) => {
     await saveImage(env, image, `${snap}/converted`, { hasChecksum: false });
-    await markLog(env, config.walDir ?? `${member}/wal`, image);
+    await markLog(env, walDirectory, image);
     await saveMark(env, snap, image, v2Membership(membership));
   });
   await disk.remove(`${snap}/db`);
+  // With the note, Go's file would count as put back, and a conversion that is interrupted could not be repeated.
+  await disk.remove(notePath(member));
+  await disk.syncDirectory(config.dataDir);
   await disk.rename(`${snap}/converted`, `${snap}/db`);
   await disk.syncDirectory(snap);
   await removeCurrent(disk, member);
   for (const path of [
-    `${config.dataDir}/${noteName}`,
     `${snap}/${formerName}`,
     `${member}/LOCK`,
     savedJournalPath(config.dataDir),
@@ -83,7 +85,6 @@ export async function convertToGo(env: OfflineEnv, config: MemberConfig): Promis
     crashCountPath(member),
   ])
     await disk.remove(path);
-  await disk.syncDirectory(config.dataDir);
 }
 
 /** Writes a snapshot record at the database's index. Go members up to 3.6 need the members as of that point. */

@@ -6,7 +6,7 @@
 
 import { bytesFromLatin1, compareBytes } from "@etcd-ts/api";
 import { readUint64 } from "@etcd-ts/store/internal/rows";
-import { tableNames } from "../database.js";
+import { type DatabaseOptions, tableNames } from "../database.js";
 import { type Disk, DiskError, type Env } from "../env.js";
 import {
   listDatabases,
@@ -72,7 +72,7 @@ async function reasonToKeep(env: Omit<Env, "network">, path: string, live: LiveS
   if (kept.some(({ name }) => path === `${live.memberDirectory}/${name}`)) {
     return "a snapshot has replaced it, and no check has shown it to be wrong";
   }
-  const found = await inspect(env, path);
+  const found = await inspectDatabase(env, path);
   if (found instanceof DiskError) throw found;
   if (found instanceof Error) return (await mayHoldRows(disk, `${path}/data.mdb`)) ? findingOf(found) : undefined;
   // The applied index is among the last rows that a copy gets.
@@ -83,12 +83,14 @@ async function reasonToKeep(env: Omit<Env, "network">, path: string, live: LiveS
   return `it has applied index ${found.index}, and the write-ahead log ends at index ${live.lastIndex}`;
 }
 
-async function inspect(
+/** The applied index and the owner of the database in `path`, or why it cannot be opened. */
+export async function inspectDatabase(
   env: Pick<Env, "openDatabase">,
   path: string,
+  options: DatabaseOptions = {},
 ): Promise<{ readonly index: number; readonly owner: Uint8Array | undefined } | Error> {
   try {
-    const database = await env.openDatabase(path, { mustExist: true });
+    const database = await env.openDatabase(path, { ...options, mustExist: true });
     try {
       const stored = database.get(tableNames.indexOf("meta"), bytesFromLatin1("consistent_index"));
       return { index: stored === undefined ? 0 : readUint64(stored, 0), owner: readOwner(database) };

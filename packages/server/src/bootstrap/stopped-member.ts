@@ -25,6 +25,7 @@ import { databaseFacts } from "./database-facts.js";
 import { describeFile, type FoundDatabase, liveDirectory } from "./find-database.js";
 import { type DatabaseFacts, findMatchingRecord } from "./matching-snapshot-record.js";
 import { claimDirectory } from "./open-database.js";
+import { isImportOutdated } from "./outdated-import.js";
 import { lockForReading } from "./reading-lock.js";
 import { followClusterVersion, refuseNewerData, restoreState } from "./restore-state.js";
 
@@ -32,7 +33,7 @@ export type OfflineEnv = Omit<Env, "network">;
 
 export interface StoppedMember {
   readonly config: MemberConfig;
-  /** Made for the time of the use when the directory is Go's, and removed. */
+  /** Made for the time of the use when the directory is Go's, and removed. It is empty if the caller knows that it is ours. */
   readonly scratchDirectory: string;
   /** Takes the database as it is, without the entries that only the log has: for a log that is lost or damaged. */
   readonly ignoresLog?: boolean;
@@ -90,7 +91,8 @@ async function withState<Result>(
   }
   const directories = { memberDirectory, walDirectory };
   try {
-    const isOurs = (await liveDirectory(disk, memberDirectory)) !== undefined;
+    const isOutdated = scratchDirectory !== "" && (await isImportOutdated(env, directories));
+    const isOurs = (await liveDirectory(disk, memberDirectory)) !== undefined && !isOutdated;
     return await (isOurs
       ? withOurDatabase(env, config, { ...directories, isReadOnly }, use)
       : withGoDatabase(env, config, { ...directories, scratchDirectory }, use));

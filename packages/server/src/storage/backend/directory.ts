@@ -89,12 +89,13 @@ export async function finishFirstDatabase(disk: Disk, member: string, directory:
   await disk.remove(directory + buildingSuffix);
 }
 
-/** Removes first databases that were begun, unless one has become the live one. */
+/** Removes first databases that were begun, except one that has become the live one. */
 export async function removeUnfinished(disk: Disk, member: string): Promise<void> {
   const names = await disk.list(member);
-  if (names.includes(currentName)) return;
   for (const marker of names.filter(isBuildingMarker)) {
-    await disk.remove(`${member}/${marker.slice(0, -buildingSuffix.length)}`);
+    const directory = `${member}/${marker.slice(0, -buildingSuffix.length)}`;
+    if (directory === (await currentDatabase(disk, member))) continue;
+    await disk.remove(directory);
     // The marker must outlast the database.
     await disk.syncDirectory(member);
     await disk.remove(`${member}/${marker}`);
