@@ -251,8 +251,9 @@ test.each<[string, string, (subject: Subject) => unknown]>([
 
 test("changes from before an older copy was laid over the directory never enter the index", async () => {
   const [abandoned, subject] = [await Subject.filled(), await Subject.filled()];
-  for (const key of ["a", "b"]) {
-    abandoned.store.put(key, "v");
+  // Both histories end with the same key, so the rows that a start samples agree.
+  for (const keys of [["x"], ["z", "k1"]]) {
+    for (const key of keys) abandoned.store.put(key, "v");
     await abandoned.checkpointer.stop();
     await abandoned.restart();
   }
@@ -262,9 +263,9 @@ test("changes from before an older copy was laid over the directory never enter 
   await subject.settle();
   subject.store.put("x", "v");
   await subject.settle();
-  subject.store.put("y", "v");
+  for (const key of ["y", "k1"]) subject.store.put(key, "v");
   subject.store.backend.commit();
-  expect(await subject.restart()).toBe(1);
+  expect(await subject.restart()).toBe(2);
 });
 
 test("a file that fails to close neither fails the stop nor loses its changes", async () => {
