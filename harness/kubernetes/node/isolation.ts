@@ -13,7 +13,7 @@ import { basename, join } from "node:path";
 import { repository } from "../../repository.js";
 
 /** A cgroup v1 hierarchy. */
-interface Hierarchy {
+export interface Hierarchy {
   /** As `mount` takes them, such as `cpu,cpuacct` or `none,name=systemd`. */
   readonly options: string;
   readonly mountPoint: string;
@@ -77,9 +77,10 @@ export function obstacle(): string | undefined {
 /**
  * Runs a program in new namespaces and cgroups, with an empty directory as its working directory, and returns whether it
  * succeeded. The program must call `confine` first. Its processes, cgroups and directory are removed however it or the
- * caller ends. A signal ends the caller only after that.
+ * caller ends. A signal ends the caller only after that. `onStart` gets the directory, and the words that make a further
+ * command run in the same namespaces.
  */
-export async function runIsolated(command: readonly string[], logDirectory: string): Promise<boolean> {
+export async function runIsolated(command: readonly string[], logDirectory: string, onStart?: (directory: string, enter: readonly string[]) => void): Promise<boolean> {
   const directory = mkdtempSync(join(tmpdir(), "etcd-node-"));
   const groups = hierarchies().map(({ own }) => join(own, basename(directory)));
   // In a session of its own, it survives a signal to the caller's process group.
@@ -101,11 +102,16 @@ export async function runIsolated(command: readonly string[], logDirectory: stri
     const enter = `${groups.map((_, i) => `echo $$ >"\${${i + 1}}/cgroup.procs"`).join(" && ")} && shift ${groups.length} && exec "$@"`;
     // This shell stays as the first process, which has to reap the containers' orphans.
     const init = ["sh", "-c", '"$@"; exit', "sh"];
+    const variables = { PATH: process.env["PATH"], [outsideVariable]: readlinkSync("/proc/self/ns/mnt") };
     const child = spawn("sh", ["-c", enter, "sh", ...groups, "unshare", ...namespaces, ...init, ...command], {
       cwd: directory,
       stdio: ["ignore", "inherit", "inherit"],
-      env: { PATH: process.env["PATH"], [outsideVariable]: readlinkSync("/proc/self/ns/mnt") },
+      env: variables,
     });
+    onStart?.(directory, [
+      ...["nsenter", `--target=${child.pid}`, "--all", `--pid=/proc/${child.pid}/ns/pid_for_children`],
+      ...["env", "-i", `--chdir=${directory}`, ...Object.entries(variables).map((pair) => pair.join("="))],
+    ]);
     const [code] = await once(child, "exit");
     spawnSync("cp", ["--recursive", "--no-target-directory", join(directory, "logs"), logDirectory]);
     return code === 0;
@@ -153,14 +159,14 @@ export function confine(): string {
   return directory;
 }
 
-function hierarchies(): readonly Hierarchy[] {
+export function hierarchies(): readonly Hierarchy[] {
   return [...readFileSync("/proc/self/cgroup", "utf8").matchAll(/^\d+:([^:]+):(.*)$/gm)].map(([, names = "", path]) => {
     const mountPoint = `/sys/fs/cgroup/${names.replace("name=", "")}`;
     return { options: names.startsWith("name=") ? `none,${names}` : names, mountPoint, own: mountPoint + path };
   });
 }
 
-function createGroup(group: string): void {
+export function createGroup(group: string): void {
   mkdirSync(group);
   if (!group.startsWith("/sys/fs/cgroup/cpuset/")) return;
   // A new cpuset has no processors and no memory, and takes no process until it has both.

@@ -5,7 +5,7 @@
 
 import assert from "node:assert/strict";
 import { execFile, execFileSync, spawn } from "node:child_process";
-import { closeSync, existsSync, linkSync, mkdirSync, openSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { kubeApiserver, kubernetesProgram, kubernetesVersion } from "../../clients/kubernetes.js";
 import { linesOf } from "../../clients/libraries.js";
@@ -14,6 +14,7 @@ import { foreignPrograms, repository } from "../../repository.js";
 import { helmProgram, prepareHelm } from "../helm.js";
 import { OpensslAuthority } from "./certificates.js";
 import { buildImage } from "./image.js";
+import { containerdConfig, debianRoot, guestKubelet, keepPodLogs } from "./runtime.js";
 
 /** The node's address on the pods' network. Pods reach DNS and the tests' servers there. */
 export const nodeAddress = "10.9.0.1";
@@ -23,7 +24,8 @@ export const patienceMs = 600_000;
 const nodeAddresses = [nodeAddress, "fd09::1"];
 const podNetworks = ["10.9.0.0/24", "fd09::/120"];
 const condaPrefix = join(foreignPrograms, `kubernetes-node-${kubernetesVersion}`);
-const debianRoot = join(foreignPrograms, "containerd");
+/** The directory of kubelet, kubeadm and kubectl. */
+export const nodePrograms: string = join(condaPrefix, "bin");
 const sandboxImage = "registry.example/pause:1";
 const volumeCount = 120;
 const token = "administrator";
@@ -37,9 +39,14 @@ export interface Outcome {
 
 /** Fetches the programs of a node into tests/interop/bin. It installs nothing on the machine. */
 export async function prepareNode(): Promise<void> {
-  execFileSync("sh", [join(repository, "tests/interop/build.sh"), "containerd"], { stdio: "inherit" });
+  await prepareKubelet();
   await prepareHelm();
   await kubeApiserver.prepare();
+}
+
+/** The part of `prepareNode` that a node needs whose control plane runs in pods. */
+export async function prepareKubelet(): Promise<void> {
+  execFileSync("sh", [join(repository, "tests/interop/build.sh"), "containerd"], { stdio: "inherit" });
   if (existsSync(join(condaPrefix, "bin/kubelet"))) return;
   const packages = [`kubernetes-node=${kubernetesVersion}`, `kubernetes-client=${kubernetesVersion}`, "coredns=1.8.4"];
   await linesOf(["micromamba", "create", "-y", "-q", "-p", condaPrefix, "-c", "conda-forge", ...packages]);
@@ -54,7 +61,7 @@ export class KubernetesNode {
   constructor(directory: string) {
     this.directory = directory;
     const programs = [
-      join(condaPrefix, "bin"),
+      nodePrograms,
       kubernetesProgram(""),
       join(debianRoot, "usr/bin"),
       join(debianRoot, "usr/sbin"),
@@ -73,14 +80,15 @@ export class KubernetesNode {
     for (const name of ["bin", "cni", "logs", "pod-logs", "tmp"]) mkdirSync(this.#path(name));
     await this.run(`ln -s "${helmProgram}" bin/helm`);
     await this.#startNetwork();
-    this.#startContainerd();
+    const config = containerdConfig({ root: this.#path("containerd"), networks: this.#path("cni"), sandboxImage });
+    this.#spawn("containerd", { config: this.#write("containerd.toml", config) });
     await this.#startControlPlane(etcd);
     await this.#waitFor("containerd", "ctr version");
     await this.addImage(sandboxImage, 'FROM base\nCMD ["sleep", "infinity"]', this.directory);
     this.#startKubelet();
     await this.#addVolumes();
     await this.#waitFor("ready node", "kubectl wait node/node --for=condition=Ready --timeout=5s");
-    setInterval(() => this.#keepPodLogs(), 1000).unref();
+    setInterval(() => keepPodLogs(this.#path("pod-logs"), this.#path("logs")), 1000).unref();
   }
 
   async addImage(name: string, dockerfile: string, context: string): Promise<void> {
@@ -143,24 +151,6 @@ export class KubernetesNode {
     this.#write("cni/pods.conflist", { cniVersion: "0.4.0", name: "pods", plugins });
   }
 
-  #startContainerd(): void {
-    // These plugins would write to /opt, or probe for file systems.
-    const unused = [
-      "internal.v1.opt",
-      ...["aufs", "btrfs", "devmapper", "zfs"].map((name) => `snapshotter.v1.${name}`),
-    ];
-    const config = `
-      version = 2
-      root = "${this.#path("containerd")}"
-      disabled_plugins = ${JSON.stringify(unused.map((name) => `io.containerd.${name}`))}
-      [plugins."io.containerd.grpc.v1.cri"]
-      sandbox_image = "${sandboxImage}"
-      restrict_oom_score_adj = true
-      disable_apparmor = true
-      cni = { bin_dir = "${debianRoot}/usr/lib/cni", conf_dir = "${this.#path("cni")}" }`;
-    this.#spawn("containerd", { config: this.#write("containerd.toml", config) });
-  }
-
   async #startControlPlane(etcd: string): Promise<void> {
     const { certificate, key } = new OpensslAuthority(this.directory).sign("api-server");
     this.#spawn(etcd, { "data-dir": this.#path("store") });
@@ -204,7 +194,6 @@ export class KubernetesNode {
       apiVersion: "kubelet.config.k8s.io/v1beta1",
       kind: "KubeletConfiguration",
       containerRuntimeEndpoint: "unix:///run/containerd/containerd.sock",
-      cgroupDriver: "cgroupfs",
       authentication: { anonymous: { enabled: true }, webhook: { enabled: false } },
       authorization: { mode: "AlwaysAllow" },
       clusterDNS: [nodeAddress],
@@ -212,14 +201,7 @@ export class KubernetesNode {
       resolvConf: this.#write("resolv.conf", ""),
       podLogsDir: this.#path("pod-logs"),
       volumePluginDir: this.#path("flex"),
-      // The kubelet takes the machine as it is.
-      protectKernelDefaults: true,
-      failSwapOn: false,
-      oomScoreAdj: 0,
-      maxOpenFiles: 10_000,
-      makeIPTablesUtilChains: false,
-      imageGCHighThresholdPercent: 100,
-      evictionHard: { "memory.available": "1Mi" },
+      ...guestKubelet,
     });
     this.#spawn("kubelet", { config, kubeconfig: this.kubeconfigFor("default"), "node-ip": nodeAddresses.join() });
   }
@@ -247,18 +229,6 @@ export class KubernetesNode {
     });
     const list = this.#write("volumes.json", { apiVersion: "v1", kind: "List", items: [storageClass, ...volumes] });
     await this.run(`kubectl create --validate=false --filename="${list}"`);
-  }
-
-  /** The kubelet deletes a pod's logs with the pod, so they get a second name. */
-  #keepPodLogs(): void {
-    try {
-      for (const name of readdirSync(this.#path("pod-logs"), { recursive: true, encoding: "utf8" })) {
-        const kept = this.#path(`logs/${name.replaceAll("/", "_")}`);
-        if (name.endsWith(".log") && !existsSync(kept)) linkSync(this.#path(`pod-logs/${name}`), kept);
-      }
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-    }
   }
 
   #spawn(program: string, flags: Readonly<Record<string, string | number | boolean>>): void {

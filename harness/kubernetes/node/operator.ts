@@ -4,13 +4,13 @@
  */
 
 import assert from "node:assert/strict";
-import { appendFileSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { EtcdClient } from "@etcd-ts/client";
 import { parse } from "yaml";
 import { s3Environment } from "../../backups/mock-s3.js";
 import { delay, until } from "../../cluster/cluster.js";
-import { repository } from "../../repository.js";
+import { Page } from "../page.js";
 import { OpensslAuthority } from "./certificates.js";
 import { type KubernetesNode, type Outcome, patienceMs } from "./node.js";
 import { type Access, clientAt, Writer } from "./writer.js";
@@ -45,15 +45,7 @@ export const smallRequest = { resources: { requests: { cpu: "100m" } } };
 /** The manual's name for the image. */
 export const imageRepository = "registry.example/etcd-ts";
 
-const manual = readFileSync(join(repository, "docs/operations/kubernetes.md"), "utf8");
-const blocks = [...manual.matchAll(/^( *)```\w+\n(.*?)^\1```$/gms)].map(([, , block = ""]) => block);
-
-/** The one code block of the manual that contains `text`. */
-function blockWith(text: string): string {
-  const found = blocks.filter((block) => block.includes(text));
-  assert.equal(found.length, 1, `the manual has ${found.length} code blocks with "${text}"`);
-  return found[0] as string;
-}
+const manual = new Page("docs/operations/kubernetes.md");
 
 export class Operator {
   readonly namespace: string;
@@ -102,12 +94,7 @@ export class Operator {
 
   /** The manual's code block that contains `text`, with the words of the example replaced by those of this case. */
   commands(text: string, replacements: Readonly<Record<string, string>> = {}): string {
-    let block = blockWith(text);
-    for (const [word, replacement] of Object.entries(replacements)) {
-      assert(block.includes(word), `the manual's commands have no "${word}":\n${block}`);
-      block = block.replaceAll(word, replacement);
-    }
-    return block;
+    return manual.block(text, replacements);
   }
 
   follow(text: string, replacements: Readonly<Record<string, string>> = {}): Promise<string> {

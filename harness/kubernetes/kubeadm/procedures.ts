@@ -1,0 +1,22 @@
+/** The procedures of docs/operations/kubeadm.md. In this order, most go on with the cluster that the one before has left. */
+
+import { renewCertificates, resetLeader, useConsole, useDoctor } from "./administration.js";
+import type { Procedure } from "./cluster.js";
+import { repair, repairSlowly } from "./damage.js";
+import { move, moveBack } from "./move.js";
+import { failUpgrade, restoreCopy, upgrade } from "./upgrade.js";
+
+export const procedures: Readonly<Record<string, Procedure>> = {
+  init: (cluster) => cluster.create({ size: 3, etcd: "etcd-ts" }),
+  doctor: useDoctor,
+  console: useConsole,
+  certs: renewCertificates,
+  reset: resetLeader,
+  "failed-upgrade": failUpgrade,
+  "restored-copy": restoreCopy,
+  repair,
+  "slow-repair": repairSlowly,
+  upgrade,
+  move,
+  "move-back": moveBack,
+};
