@@ -52,7 +52,9 @@ export async function run(args: string[]): Promise<SoakResult> {
   const image = resolve(values.image ?? writeOwnImage());
   if (!existsSync(image)) throw new Error(`${image} does not exist`);
   const self = [...process.argv.slice(0, 2), "kubeadm", ...args, `--image=${image}`];
-  const hasPassed = attach ? spawnSync(join(running, "enter"), self, { stdio: "inherit" }).status === 0 : await isolate(self);
+  const hasPassed = attach
+    ? spawnSync(join(running, "enter"), self, { stdio: "inherit" }).status === 0
+    : await isolate(self);
   return { passed: hasPassed ? chosen.length : 0, failed: hasPassed ? 0 : 1 };
 }
 
@@ -73,7 +75,11 @@ async function isolate(command: readonly string[]): Promise<boolean> {
   return hasPassed;
 }
 
-async function runOnMachines(chosen: readonly string[], file: string, { keep, attach }: { readonly keep: boolean; readonly attach: boolean }): Promise<SoakResult> {
+async function runOnMachines(
+  chosen: readonly string[],
+  file: string,
+  { keep, attach }: { readonly keep: boolean; readonly attach: boolean },
+): Promise<SoakResult> {
   const directory = attach ? process.cwd() : confine();
   const cluster = new Cluster(directory, { file, name: imageNames(versionOf(repository)).kubeadm });
   if (!attach) {

@@ -13,14 +13,16 @@ export async function useDoctor(cluster: Cluster): Promise<void> {
 /** A test machine's disk may really be slow. */
 export async function expectHealthy(machine: Machine): Promise<void> {
   const { output } = await machine.attempt(page.block("in_image etcdctl doctor"));
-  for (const check of ["quorum", "members", "certificates"]) assert.match(output, new RegExp(`^\\[ok\\] +${check}:`, "m"));
+  for (const check of ["quorum", "members", "certificates"])
+    assert.match(output, new RegExp(`^\\[ok\\] +${check}:`, "m"));
   assert.doesNotMatch(output, /^\[(warning|critical)\] +(?!disk| )/m);
 }
 
 export async function useConsole(cluster: Cluster): Promise<void> {
   await cluster.ensure({ size: 3, etcd: "etcd-ts" });
   const [machine] = cluster.machines;
-  const get = (words: string): Promise<string> => machine.run(`curl --silent --show-error --fail http://localhost:2378${words}`);
+  const get = (words: string): Promise<string> =>
+    machine.run(`curl --silent --show-error --fail http://localhost:2378${words}`);
   await cluster.step("the console shows the members and an object", cluster.members, async () => {
     const ended = machine.attempt(`echo $$ >console.pid\n${page.block("in_image etcd console")}`);
     assert.match(await waitFor("console", () => get("/console/")), /<script/);

@@ -12,7 +12,9 @@ export function callApiServer(agent: Agent, host: string, path: string, body?: o
   const method = body === undefined ? "GET" : "POST";
   const options = { agent, host, port: apiServerPort, path, method, headers: { "content-type": "application/json" } };
   return new Promise<IncomingMessage>((resolve, reject) => {
-    request({ ...options, signal: AbortSignal.timeout(timeoutMs) }, resolve).on("error", reject).end(JSON.stringify(body));
+    request({ ...options, signal: AbortSignal.timeout(timeoutMs) }, resolve)
+      .on("error", reject)
+      .end(JSON.stringify(body));
   })
     .then(async (response) => {
       const content = await text(response);

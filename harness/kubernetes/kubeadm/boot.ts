@@ -58,7 +58,11 @@ export async function boot(machine: Machine): Promise<void> {
   const enter = `for group; do echo $$ >"$group/cgroup.procs"; done
     exec unshare --net --mount --pid --uts --ipc --cgroup --fork sh -e init`;
   const log = openSync(join(logDirectory, "init.log"), "a");
-  const child = spawn("sh", ["-ec", enter, "sh", ...groups], { cwd: directory, env: environment, stdio: ["ignore", log, log] });
+  const child = spawn("sh", ["-ec", enter, "sh", ...groups], {
+    cwd: directory,
+    env: environment,
+    stdio: ["ignore", log, log],
+  });
   closeSync(log);
   await until(`start of ${name}`, patienceMs, async () => {
     if (child.exitCode !== null) throw new Error(`${name} has not started; see ${name}/init.log`);
@@ -77,8 +81,16 @@ function writeFiles(machine: Machine): void {
     "bin/kubelet-unit": kubeletUnit,
     "etc/hosts": `127.0.0.1 localhost\n${machine.address} ${machine.name}\n`,
     "etc/resolv.conf": "",
-    "etc/containerd/config.toml": containerdConfig({ root: "/var/lib/containerd", networks: "/etc/pod-network", sandboxImage: pauseImage }),
-    "etc/pod-network/pods.conflist": JSON.stringify({ cniVersion: "0.4.0", name: "pods", plugins: [{ type: "bridge", isGateway: true, ipam }] }),
+    "etc/containerd/config.toml": containerdConfig({
+      root: "/var/lib/containerd",
+      networks: "/etc/pod-network",
+      sandboxImage: pauseImage,
+    }),
+    "etc/pod-network/pods.conflist": JSON.stringify({
+      cniVersion: "0.4.0",
+      name: "pods",
+      plugins: [{ type: "bridge", isGateway: true, ipam }],
+    }),
     "etc/kubelet.conf.d/guest.conf": JSON.stringify(kubelet),
   };
   const directories = [...ownDirectories, "home", "tmp", "overlay", "sysctl", ...Object.keys(files).map(dirname)];

@@ -80,8 +80,12 @@ export class Cluster {
     first.write("kubeadm.yaml", stringify(configuration));
     await this.step(`kubeadm init with ${etcd}`, [], async () => {
       const output = await first.run(page.block("kubeadm init --config"));
-      const valueOf = (flag: string): string => new RegExp(`--${flag} (\\S+)`).exec(output)?.[1] ?? assert.fail(output);
-      const words = { TOKEN: valueOf("token"), HASH: valueOf("discovery-token-ca-cert-hash"), KEY: valueOf("certificate-key") };
+      const printed = (flag: string): string => new RegExp(`--${flag} (\\S+)`).exec(output)?.[1] ?? assert.fail(output);
+      const words = {
+        TOKEN: printed("token"),
+        HASH: printed("discovery-token-ca-cert-hash"),
+        KEY: printed("certificate-key"),
+      };
       writeFileSync(this.#joinFile, page.block("kubeadm join", words));
     });
     for (const machine of rest.slice(0, size - 1)) await this.join(machine);
@@ -115,8 +119,11 @@ export class Cluster {
     const pauseMs = (machine: Machine): number => this.writer.pauseMsMax(machine, startedAtMs);
     const pauses = this.members.map((machine) => `${machine.name} ${(pauseMs(machine) / 1000).toFixed(1)} s`);
     const seconds = Math.round((Date.now() - startedAtMs) / 1000);
-    console.log(`  ${name} (${seconds} s; ${this.writer.acknowledged.length} objects kept; longest pause: ${pauses.join(", ")})`);
-    for (const machine of serving) assert(pauseMs(machine) < pauseMsMax, `${name}: ${machine.name} has stopped serving`);
+    console.log(
+      `  ${name} (${seconds} s; ${this.writer.acknowledged.length} objects kept; longest pause: ${pauses.join(", ")})`,
+    );
+    for (const machine of serving)
+      assert(pauseMs(machine) < pauseMsMax, `${name}: ${machine.name} has stopped serving`);
   }
 
   /**
@@ -132,7 +139,13 @@ export class Cluster {
     for (const machine of members) {
       await this.writer.audit(machine);
       const list = await machine.withClient((client) => client.cluster.memberList());
-      assert.equal(list.members.map(({ name, isLearner }) => (isLearner ? "learner" : name)).sort().join(), names);
+      assert.equal(
+        list.members
+          .map(({ name, isLearner }) => (isLearner ? "learner" : name))
+          .sort()
+          .join(),
+        names,
+      );
       const metric = machine.imageOf("etcd") === goImage ? '^etcd_server_version.*"3.6' : "^etcd_ts_quarantined 0";
       await machine.run(`curl --silent http://127.0.0.1:2381/metrics | grep '${metric}'`);
     }
@@ -160,7 +173,8 @@ export class Cluster {
 
   /** Gives a machine the images, and the page's shell function. */
   async #equip(machine: Machine): Promise<void> {
-    for (const image of [pauseImage, goImage, ...controlPlaneImages(firstVersion)]) await machine.load(archiveOf(image));
+    for (const image of [pauseImage, goImage, ...controlPlaneImages(firstVersion)])
+      await machine.load(archiveOf(image));
     await machine.load(this.image.file, `ln -sf "${this.image.file}" .\n${page.block("images import")}`);
     machine.write(".bashrc", page.block("in_image()"));
   }

@@ -86,7 +86,8 @@ async function withSlowNetwork({ name }: Machine, action: () => Promise<void>): 
 
 /** The readiness probe must fail, and the liveness probe must not. */
 async function expectQuarantine(machine: Machine): Promise<void> {
-  const probe = (path: string): Promise<string> => machine.run(`curl --silent --write-out '%{http_code}' http://127.0.0.1:2381/${path}`);
+  const probe = (path: string): Promise<string> =>
+    machine.run(`curl --silent --write-out '%{http_code}' http://127.0.0.1:2381/${path}`);
   assert.match(await probe("readyz"), /\[-\]data_corruption.*503$/s);
   assert.match(await probe("livez"), /200$/);
 }

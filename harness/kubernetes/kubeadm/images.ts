@@ -38,7 +38,17 @@ export async function prepareImages(): Promise<void> {
   for (const version of [firstVersion, kubernetesVersion]) {
     const prefix = join(foreignPrograms, `kubernetes-${version}`);
     if (!existsSync(join(prefix, "bin/kube-apiserver"))) {
-      await linesOf(["micromamba", "create", "-y", "-q", "-p", prefix, "-c", "conda-forge", `kubernetes-server=${version}`]);
+      await linesOf([
+        "micromamba",
+        "create",
+        "-y",
+        "-q",
+        "-p",
+        prefix,
+        "-c",
+        "conda-forge",
+        `kubernetes-server=${version}`,
+      ]);
     }
     for (const name of components) buildWith(componentImage(name, version), { [name]: join(prefix, "bin", name) });
   }
@@ -53,6 +63,8 @@ export async function prepareImages(): Promise<void> {
 function buildWith(image: string, programs: Readonly<Record<string, string>>): void {
   const builtAtMs = statSync(archiveOf(image), { throwIfNoEntry: false })?.mtimeMs ?? 0;
   if (Object.values(programs).every((path) => statSync(path).mtimeMs < builtAtMs)) return;
-  const copies = Object.entries(programs).map(([name, path]) => `COPY ${relative(foreignPrograms, path)} /usr/local/bin/${name}`);
+  const copies = Object.entries(programs).map(
+    ([name, path]) => `COPY ${relative(foreignPrograms, path)} /usr/local/bin/${name}`,
+  );
   buildImage(archiveOf(image), image, ["FROM base", ...copies].join("\n"), foreignPrograms);
 }

@@ -58,7 +58,15 @@ export class Machine {
     this.#record(script.trim().replace(/^ */gm, "$ "));
     // In a variable, the script is no part of a command line, where `pgrep --full` would find it.
     const options = { env: { ...this.environment, SCRIPT: script }, maxBuffer: 2 ** 26 };
-    const shell = ["timeout", "--kill-after=10", `${(2 * patienceMs) / 1000}`, "bash", "--norc", "-ec", 'eval "$SCRIPT"'];
+    const shell = [
+      "timeout",
+      "--kill-after=10",
+      `${(2 * patienceMs) / 1000}`,
+      "bash",
+      "--norc",
+      "-ec",
+      'eval "$SCRIPT"',
+    ];
     const outcome = await new Promise<Outcome>((done) => {
       execFile("env", [...this.enter, ...shell], options, (error, stdout, stderr) =>
         done({ code: error === null ? 0 : Number(error.code) || -1, stdout, output: stdout + stderr }),
@@ -103,7 +111,9 @@ export class Machine {
   async withClient<T>(use: (client: EtcdClient) => Promise<T>): Promise<T> {
     const pki = this.path("/etc/kubernetes/pki");
     const own = `${pki}/apiserver-etcd-client`;
-    const client = clientAt(this.address, { tls: { caFile: `${pki}/etcd/ca.crt`, certFile: `${own}.crt`, keyFile: `${own}.key` } });
+    const client = clientAt(this.address, {
+      tls: { caFile: `${pki}/etcd/ca.crt`, certFile: `${own}.crt`, keyFile: `${own}.key` },
+    });
     try {
       return await use(client);
     } finally {
@@ -116,6 +126,9 @@ export class Machine {
   }
 
   #record(text: string): void {
-    appendFileSync(join(this.logDirectory, "../commands.log"), `[${this.name} ${new Date().toISOString()}]\n${text}\n\n`);
+    appendFileSync(
+      join(this.logDirectory, "../commands.log"),
+      `[${this.name} ${new Date().toISOString()}]\n${text}\n\n`,
+    );
   }
 }

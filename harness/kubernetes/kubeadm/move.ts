@@ -29,8 +29,12 @@ export async function move(cluster: Cluster): Promise<void> {
 export async function moveBack(cluster: Cluster): Promise<void> {
   await cluster.ensure({ size: 3, etcd: "etcd-ts" });
   const [first] = cluster.machines;
-  await cluster.editConfiguration(({ etcd }) => Object.assign(etcd.local, { imageRepository: undefined, imageTag: undefined }));
-  await cluster.step("the cluster goes down to version 3.6", cluster.members, () => first.run(page.block("downgrade enable")));
+  await cluster.editConfiguration(({ etcd }) =>
+    Object.assign(etcd.local, { imageRepository: undefined, imageTag: undefined }),
+  );
+  await cluster.step("the cluster goes down to version 3.6", cluster.members, () =>
+    first.run(page.block("downgrade enable")),
+  );
   for (const machine of cluster.members) await toGo(cluster, machine);
   await waitFor("end of the downgrade", () =>
     first.withClient(async ({ maintenance }) => !(await maintenance.status()).downgradeInfo?.enabled),
@@ -40,11 +44,15 @@ export async function moveBack(cluster: Cluster): Promise<void> {
 }
 
 export async function toEtcdTs(cluster: Cluster, machine: Machine): Promise<void> {
-  await cluster.step(`${machine.name} moves to etcd-ts`, cluster.others(machine), () => machine.run(page.block("image: $image|")));
+  await cluster.step(`${machine.name} moves to etcd-ts`, cluster.others(machine), () =>
+    machine.run(page.block("image: $image|")),
+  );
   assert.equal(machine.imageOf("etcd"), cluster.image.name);
 }
 
 export async function toGo(cluster: Cluster, machine: Machine): Promise<void> {
-  await cluster.step(`${machine.name} moves back to Go etcd`, cluster.others(machine), () => machine.run(page.block("etcdutl convert")));
+  await cluster.step(`${machine.name} moves back to Go etcd`, cluster.others(machine), () =>
+    machine.run(page.block("etcdutl convert")),
+  );
   assert.equal(machine.imageOf("etcd"), goImage);
 }

@@ -26,7 +26,9 @@ export async function upgrade(cluster: Cluster): Promise<void> {
   await configure(cluster, laterRelease);
   const leader = await cluster.leader();
   await leader.run(`ctr --namespace=k8s.io images tag --force ${cluster.image.name} ${laterRelease}`);
-  await cluster.step(`${leader.name} upgrades etcd-ts`, cluster.others(leader), () => leader.run(page.block("kubeadm upgrade node")));
+  await cluster.step(`${leader.name} upgrades etcd-ts`, cluster.others(leader), () =>
+    leader.run(page.block("kubeadm upgrade node")),
+  );
   assert.equal(leader.imageOf("etcd"), laterRelease);
   await expectHealthy(first);
 }
@@ -40,9 +42,14 @@ export async function failUpgrade(cluster: Cluster): Promise<void> {
   await configure(cluster, brokenRelease);
   // By default, kubeadm waits five minutes for the new pod.
   const timeouts = { upgradeManifests: "1m" };
-  machine.write("upgrade.json", JSON.stringify({ apiVersion: "kubeadm.k8s.io/v1beta4", kind: "UpgradeConfiguration", timeouts }));
+  machine.write(
+    "upgrade.json",
+    JSON.stringify({ apiVersion: "kubeadm.k8s.io/v1beta4", kind: "UpgradeConfiguration", timeouts }),
+  );
   await cluster.step(`an upgrade of ${machine.name} fails and rolls back`, cluster.others(machine), async () => {
-    const { code, output } = await machine.attempt(page.block("kubeadm upgrade apply", { "--yes": "--yes --config upgrade.json" }));
+    const { code, output } = await machine.attempt(
+      page.block("kubeadm upgrade apply", { "--yes": "--yes --config upgrade.json" }),
+    );
     assert.notEqual(code, 0, output);
     assert.match(output, /rolled the state back/);
   });

@@ -82,7 +82,11 @@ export class Writer {
     const expected = [...this.#acknowledged];
     const requireAll = (holder: string, has: (write: Write) => boolean): void => {
       const lost = expected.filter((write) => !has(write));
-      assert.equal(lost.length, 0, `the ${holder} of ${machine.name} has lost ${lost.length} acknowledged objects, from revision ${lost[0]?.revision} on`);
+      assert.equal(
+        lost.length,
+        0,
+        `the ${holder} of ${machine.name} has lost ${lost.length} acknowledged objects, from revision ${lost[0]?.revision} on`,
+      );
     };
     const { kvs } = await waitFor(`keys of ${machine.name}`, () =>
       machine.withClient((client) => client.kv.get(keyPrefix, { prefix: true })),

@@ -80,7 +80,11 @@ export function obstacle(): string | undefined {
  * caller ends. A signal ends the caller only after that. `onStart` gets the directory, and the words that make a further
  * command run in the same namespaces.
  */
-export async function runIsolated(command: readonly string[], logDirectory: string, onStart?: (directory: string, enter: readonly string[]) => void): Promise<boolean> {
+export async function runIsolated(
+  command: readonly string[],
+  logDirectory: string,
+  onStart?: (directory: string, enter: readonly string[]) => void,
+): Promise<boolean> {
   const directory = mkdtempSync(join(tmpdir(), "etcd-node-"));
   const groups = hierarchies().map(({ own }) => join(own, basename(directory)));
   // In a session of its own, it survives a signal to the caller's process group.

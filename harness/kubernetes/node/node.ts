@@ -60,12 +60,7 @@ export class KubernetesNode {
 
   constructor(directory: string) {
     this.directory = directory;
-    const programs = [
-      nodePrograms,
-      kubernetesProgram(""),
-      join(debianRoot, "usr/bin"),
-      join(debianRoot, "usr/sbin"),
-    ];
+    const programs = [nodePrograms, kubernetesProgram(""), join(debianRoot, "usr/bin"), join(debianRoot, "usr/sbin")];
     this.#environment = {
       PATH: [join(directory, "bin"), ...programs, process.env["PATH"]].join(":"),
       LD_LIBRARY_PATH: join(debianRoot, "libraries"),
