@@ -24,7 +24,7 @@ interface ConfigMap {
   readonly data?: { readonly value?: string };
 }
 
-const pauseMs = 500;
+const pauseMs = 1000;
 const path = "/api/v1/namespaces/default/configmaps";
 const keyPrefix = "/registry/configmaps/default/";
 
