@@ -74,6 +74,19 @@ it("lets a browser finish its exchange over HTTP/2, and gives it HTTP/1.1 afterw
   await expect(channel.connect()).rejects.toSatisfy((error: Error) => isRefusalText(error.message));
 });
 
+it("does not report the clients that it refuses as failed handshakes", async () => {
+  const { key, cert } = testCertificate();
+  const failures: string[] = [];
+  const guard = { admits: async () => true, handshakeFailed: ({ code }) => void failures.push(code) };
+  const { state, target } = await start({ tls: { key, cert }, guard });
+  await once(connectTls({ ...target, ca: cert, ALPNProtocols: ["unknown"] }), "error");
+  state.why = "go elsewhere";
+  await once(connectTls({ ...target, ca: cert, ALPNProtocols: ["h2"] }), "error");
+  connect(target).on("error", () => {}).end("GET / HTTP/1.1\r\n\r\n");
+  await expect.poll(() => failures.at(-1)).toBe("ERR_SSL_HTTP_REQUEST");
+  expect(failures).toEqual(["ERR_SSL_NO_APPLICATION_PROTOCOL", "ERR_SSL_HTTP_REQUEST"]);
+});
+
 it("leaves a port alone that serves no gRPC", async () => {
   const { state, url } = await start({ only: "http" });
   state.why = "go elsewhere";

@@ -229,11 +229,12 @@ export class GrpcServer {
     const accept = (socket: Socket): void => this.accept(socket, only);
     if (tls === undefined) return accept;
     const { handshakesMax, handshakeTimeoutMs, onLimit } = this.#options;
+    const isRefusing = (): boolean => this.#refusalAt(only) !== undefined;
     // Browsers offer both protocols, and gRPC clients only HTTP/2.
-    const protocols = (): readonly string[] => (this.#refusalAt(only) === undefined ? allProtocols : http1Only);
+    const protocols = (): readonly string[] => (isRefusing() ? http1Only : allProtocols);
     const onPlain = takesPlain ? accept : undefined;
     const acceptor = new TlsAcceptor(
-      { tls, guard, protocols, handshakesMax, handshakeTimeoutMs, onPlain, onLimit },
+      { tls, guard, protocols, isRefusing, handshakesMax, handshakeTimeoutMs, onPlain, onLimit },
       accept,
     );
     this.#acceptors.add(acceptor);

@@ -31,6 +31,8 @@ export interface TlsAcceptorOptions {
   readonly guard?: TlsGuard | undefined;
   /** What is offered by ALPN, the preferred one first; nothing when absent. A function is called at each handshake. */
   readonly protocols?: readonly string[] | (() => readonly string[]);
+  /** @internal Whether a protocol is withheld on purpose. Handshakes that fail for that are not reported. */
+  readonly isRefusing?: () => boolean;
   /** Handshakes under way. Default 512. */
   readonly handshakesMax?: number | undefined;
   /** Default 10 s. */
@@ -91,9 +93,10 @@ export class TlsAcceptor {
       });
     }
     this.#server.on("tlsClientError", (error: Error, socket: TLSSocket) => {
-      const isLate = (error as NodeJS.ErrnoException).code === "ERR_TLS_HANDSHAKE_TIMEOUT";
-      if (isLate) this.#onLimit?.("tls-handshake-timeout", socket.remoteAddress ?? "");
-      this.#guard?.handshakeFailed(error, socket);
+      const { code } = error as NodeJS.ErrnoException;
+      if (code === "ERR_TLS_HANDSHAKE_TIMEOUT") this.#onLimit?.("tls-handshake-timeout", socket.remoteAddress ?? "");
+      const isIntended = code === "ERR_SSL_NO_APPLICATION_PROTOCOL" && options.isRefusing?.() === true;
+      if (!isIntended) this.#guard?.handshakeFailed(error, socket);
       socket.destroy();
     });
   }
