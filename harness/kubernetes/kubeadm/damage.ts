@@ -54,6 +54,7 @@ export async function repairSlowly(cluster: Cluster): Promise<void> {
       assert.match(interrupted, /receiving a copy of the database.*received signal/s);
       assert.doesNotMatch(interrupted, /repaired the database/);
       await machine.run(page.block("startupProbe"));
+      await waitFor("pod with the longer probe", () => machine.logsOf("etcd").length >= starts + 3);
       await waitFor("quarantine", () => expectQuarantine(machine).then(() => true));
       await waitForRepair(machine);
     }),
@@ -84,10 +85,10 @@ async function withSlowNetwork({ name }: Machine, action: () => Promise<void>): 
   }
 }
 
-/** The readiness probe must fail, and the liveness probe must not. */
+/** The readiness probe must fail, and the liveness probe must not. The kubelet gives each 15 seconds. */
 async function expectQuarantine(machine: Machine): Promise<void> {
   const probe = (path: string): Promise<string> =>
-    machine.run(`curl --silent --write-out '%{http_code}' http://127.0.0.1:2381/${path}`);
+    machine.run(`curl --silent --max-time 15 --write-out '%{http_code}' http://127.0.0.1:2381/${path}`);
   assert.match(await probe("readyz"), /\[-\]data_corruption.*503$/s);
   assert.match(await probe("livez"), /200$/);
 }

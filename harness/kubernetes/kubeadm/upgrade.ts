@@ -11,6 +11,8 @@ import { whileStopped } from "./static-pod.js";
 
 const laterRelease = imageNames("99.0.0").kubeadm;
 const brokenRelease = imageNames("98.0.0").kubeadm;
+/** The cluster has no CoreDNS, and a busy machine does not finish kubeadm's trial Job within its 15 seconds. */
+const ignoredChecks = "--ignore-preflight-errors=CoreDNSUnsupportedPlugins,CoreDNSMigration,CreateJob";
 
 export async function upgrade(cluster: Cluster): Promise<void> {
   await cluster.ensure({ size: 3, etcd: "etcd-ts" });
@@ -18,7 +20,7 @@ export async function upgrade(cluster: Cluster): Promise<void> {
   for (const machine of cluster.members) {
     await loadControlPlane(machine);
     await cluster.step(`${machine.name} upgrades Kubernetes`, cluster.others(machine), () =>
-      machine.run(page.block(machine === first ? "kubeadm upgrade apply" : "kubeadm upgrade node")),
+      machine.run(machine === first ? applyCommand() : page.block("kubeadm upgrade node")),
     );
     assert.equal(machine.imageOf("kube-apiserver"), componentImage("kube-apiserver", kubernetesVersion));
     assert.equal(machine.imageOf("etcd"), cluster.image.name);
@@ -48,7 +50,7 @@ export async function failUpgrade(cluster: Cluster): Promise<void> {
   );
   await cluster.step(`an upgrade of ${machine.name} fails and rolls back`, cluster.others(machine), async () => {
     const { code, output } = await machine.attempt(
-      page.block("kubeadm upgrade apply", { "--yes": "--yes --config upgrade.json" }),
+      `${applyCommand()} --config upgrade.json`,
     );
     assert.notEqual(code, 0, output);
     assert.match(output, /rolled the state back/);
@@ -69,6 +71,10 @@ export async function restoreCopy(cluster: Cluster): Promise<void> {
     await whileStopped(machine, () => undefined);
   });
   await expectHealthy(machine);
+}
+
+function applyCommand(): string {
+  return `${page.block("kubeadm upgrade apply").trim()} ${ignoredChecks}`;
 }
 
 function configure(cluster: Cluster, image: string): Promise<void> {
