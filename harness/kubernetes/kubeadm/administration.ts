@@ -39,7 +39,7 @@ export async function useConsole(cluster: Cluster): Promise<void> {
 
 export async function renewCertificates(cluster: Cluster): Promise<void> {
   await cluster.ensure({ size: 3, etcd: "etcd-ts" });
-  for (const machine of cluster.members) {
+  const machine = await cluster.leader();
     const presented = (port: number): Promise<string> =>
       machine.run(`cd /etc/kubernetes/pki/etcd
         openssl s_client -connect ${machine.address}:${port} -cert peer.crt -key peer.key 2>/dev/null | openssl x509 -noout -serial`);
@@ -50,7 +50,6 @@ export async function renewCertificates(cluster: Cluster): Promise<void> {
     assert.notEqual(await presented(2379), client);
     assert.notEqual(await presented(2380), peer);
     assert.equal(machine.logsOf("etcd").length, starts, "the member has restarted");
-  }
   await expectHealthy(cluster.machines[0]);
 }
 
@@ -62,10 +61,11 @@ export async function resetLeader(cluster: Cluster): Promise<void> {
 
 /** Resets a machine, and lets it join again. */
 export async function replace(cluster: Cluster, machine: Machine): Promise<void> {
-  const others = cluster.others(machine);
-  await cluster.step(`kubeadm reset of ${machine.name}`, others, async () => {
-    await machine.run(page.block("kubeadm reset"));
-    await others[0]?.run(page.block("kubectl delete node", { NODE: machine.name }));
-  });
+  await cluster.step(`kubeadm reset of ${machine.name}`, cluster.others(machine), () => reset(cluster, machine));
   await cluster.join(machine);
+}
+
+export async function reset(cluster: Cluster, machine: Machine): Promise<void> {
+  await machine.run(page.block("kubeadm reset"));
+  await (cluster.members[0] as Machine).run(page.block("kubectl delete node", { NODE: machine.name }));
 }

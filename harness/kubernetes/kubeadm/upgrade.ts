@@ -3,11 +3,12 @@
 import assert from "node:assert/strict";
 import { kubernetesVersion } from "../../clients/kubernetes.js";
 import { imageNames } from "../../packaging/image-names.js";
-import { expectHealthy } from "./administration.js";
+import { expectHealthy, reset } from "./administration.js";
 import { type Cluster, page } from "./cluster.js";
 import { archiveOf, componentImage, controlPlaneImages, pauseImage } from "./images.js";
 import type { Machine } from "./machine.js";
 import { whileStopped } from "./static-pod.js";
+import { waitFor } from "./wait.js";
 
 const laterRelease = imageNames("99.0.0").kubeadm;
 const brokenRelease = imageNames("98.0.0").kubeadm;
@@ -63,13 +64,18 @@ export async function failUpgrade(cluster: Cluster): Promise<void> {
 export async function restoreCopy(cluster: Cluster): Promise<void> {
   await cluster.ensure({ size: 3, etcd: "etcd-ts" });
   const machine = cluster.others(await cluster.leader())[0] as Machine;
-  await cluster.step(`${machine.name} returns to a copy of its live directory`, cluster.others(machine), async () => {
+  await cluster.step(`${machine.name} refuses a copy of its live directory, and is reset`, cluster.others(machine), async () => {
     // kubeadm too tries again if a file disappears during the copy.
     await machine.run("until rm -rf copy && cp -r /var/lib/etcd copy; do sleep 1; done");
     await cluster.writer.progress(cluster.members);
     await machine.run("rm -rf /var/lib/etcd/member && cp -r copy/member /var/lib/etcd/");
+    const starts = machine.logsOf("etcd").length;
     await whileStopped(machine, () => undefined);
+    // The copy lacks entries that the member has acknowledged to this leader.
+    await waitFor("refusal", () => machine.logsOf("etcd").slice(starts).join().includes("replace this member"));
+    await reset(cluster, machine);
   });
+  await cluster.join(machine);
   await expectHealthy(machine);
 }
 
