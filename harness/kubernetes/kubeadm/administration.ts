@@ -40,16 +40,16 @@ export async function useConsole(cluster: Cluster): Promise<void> {
 export async function renewCertificates(cluster: Cluster): Promise<void> {
   await cluster.ensure({ size: 3, etcd: "etcd-ts" });
   const machine = await cluster.leader();
-    const presented = (port: number): Promise<string> =>
-      machine.run(`cd /etc/kubernetes/pki/etcd
+  const presented = (port: number): Promise<string> =>
+    machine.run(`cd /etc/kubernetes/pki/etcd
         openssl s_client -connect ${machine.address}:${port} -cert peer.crt -key peer.key 2>/dev/null | openssl x509 -noout -serial`);
-    const [client, peer, starts] = [await presented(2379), await presented(2380), machine.logsOf("etcd").length];
-    await cluster.step(`${machine.name} renews its certificates`, cluster.others(machine), () =>
-      machine.run(page.block("kubeadm certs renew")),
-    );
-    assert.notEqual(await presented(2379), client);
-    assert.notEqual(await presented(2380), peer);
-    assert.equal(machine.logsOf("etcd").length, starts, "the member has restarted");
+  const [client, peer, starts] = [await presented(2379), await presented(2380), machine.logsOf("etcd").length];
+  await cluster.step(`${machine.name} renews its certificates`, cluster.others(machine), () =>
+    machine.run(page.block("kubeadm certs renew")),
+  );
+  assert.notEqual(await presented(2379), client);
+  assert.notEqual(await presented(2380), peer);
+  assert.equal(machine.logsOf("etcd").length, starts, "the member has restarted");
   await expectHealthy(cluster.machines[0]);
 }
 

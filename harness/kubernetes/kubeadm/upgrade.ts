@@ -50,9 +50,7 @@ export async function failUpgrade(cluster: Cluster): Promise<void> {
     JSON.stringify({ apiVersion: "kubeadm.k8s.io/v1beta4", kind: "UpgradeConfiguration", timeouts }),
   );
   await cluster.step(`an upgrade of ${machine.name} fails and rolls back`, cluster.others(machine), async () => {
-    const { code, output } = await machine.attempt(
-      `${applyCommand()} --config upgrade.json`,
-    );
+    const { code, output } = await machine.attempt(`${applyCommand()} --config upgrade.json`);
     assert.notEqual(code, 0, output);
     assert.match(output, /rolled the state back/);
   });
@@ -64,17 +62,21 @@ export async function failUpgrade(cluster: Cluster): Promise<void> {
 export async function restoreCopy(cluster: Cluster): Promise<void> {
   await cluster.ensure({ size: 3, etcd: "etcd-ts" });
   const machine = cluster.others(await cluster.leader())[0] as Machine;
-  await cluster.step(`${machine.name} refuses a copy of its live directory, and is reset`, cluster.others(machine), async () => {
-    // kubeadm too tries again if a file disappears during the copy.
-    await machine.run("until rm -rf copy && cp -r /var/lib/etcd copy; do sleep 1; done");
-    await cluster.writer.progress(cluster.members);
-    await machine.run("rm -rf /var/lib/etcd/member && cp -r copy/member /var/lib/etcd/");
-    const starts = machine.logsOf("etcd").length;
-    await whileStopped(machine, () => undefined);
-    // The copy lacks entries that the member has acknowledged to this leader.
-    await waitFor("refusal", () => machine.logsOf("etcd").slice(starts).join().includes("replace this member"));
-    await reset(cluster, machine);
-  });
+  await cluster.step(
+    `${machine.name} refuses a copy of its live directory, and is reset`,
+    cluster.others(machine),
+    async () => {
+      // kubeadm too tries again if a file disappears during the copy.
+      await machine.run("until rm -rf copy && cp -r /var/lib/etcd copy; do sleep 1; done");
+      await cluster.writer.progress(cluster.members);
+      await machine.run("rm -rf /var/lib/etcd/member && cp -r copy/member /var/lib/etcd/");
+      const starts = machine.logsOf("etcd").length;
+      await whileStopped(machine, () => undefined);
+      // The copy lacks entries that the member has acknowledged to this leader.
+      await waitFor("refusal", () => machine.logsOf("etcd").slice(starts).join().includes("replace this member"));
+      await reset(cluster, machine);
+    },
+  );
   await cluster.join(machine);
   await expectHealthy(machine);
 }

@@ -82,7 +82,9 @@ it("does not report the clients that it refuses as failed handshakes", async () 
   await once(connectTls({ ...target, ca: cert, ALPNProtocols: ["unknown"] }), "error");
   state.why = "go elsewhere";
   await once(connectTls({ ...target, ca: cert, ALPNProtocols: ["h2"] }), "error");
-  connect(target).on("error", () => {}).end("GET / HTTP/1.1\r\n\r\n");
+  connect(target)
+    .on("error", () => {})
+    .end("GET / HTTP/1.1\r\n\r\n");
   await expect.poll(() => failures.at(-1)).toBe("ERR_SSL_HTTP_REQUEST");
   expect(failures).toEqual(["ERR_SSL_NO_APPLICATION_PROTOCOL", "ERR_SSL_HTTP_REQUEST"]);
 });

@@ -3,7 +3,13 @@ import { FakeClock } from "../peers/testing/fake-clock.js";
 import { memberProbe } from "./probe.js";
 
 /** Its reads never end, as while apply is paused. */
-const paused = () => ({ learner: {}, quarantine: {}, clock: new FakeClock(), requestTimeoutMs: 7000, linearizableRead() {} });
+const paused = () => ({
+  learner: {},
+  quarantine: {},
+  clock: new FakeClock(),
+  requestTimeoutMs: 7000,
+  linearizableRead() {},
+});
 
 test("a member that can read is not ready before its client ports serve", async () => {
   let isServing = false;
