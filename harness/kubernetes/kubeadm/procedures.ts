@@ -4,6 +4,9 @@ import { renewCertificates, resetLeader, useConsole, useDoctor } from "./adminis
 import type { Procedure } from "./cluster.js";
 import { repair, repairSlowly } from "./damage.js";
 import { move, moveBack } from "./move.js";
+import { restoreToTime } from "./point-in-time.js";
+import { moveSingle } from "./single.js";
+import { restoreSnapshots } from "./snapshot.js";
 import { failUpgrade, restoreCopy, upgrade } from "./upgrade.js";
 
 export const procedures: Readonly<Record<string, Procedure>> = {
@@ -19,4 +22,7 @@ export const procedures: Readonly<Record<string, Procedure>> = {
   upgrade,
   move,
   "move-back": moveBack,
+  "point-in-time": restoreToTime,
+  single: moveSingle,
+  snapshots: restoreSnapshots,
 };
