@@ -3,14 +3,17 @@
 import assert from "node:assert/strict";
 import { kubernetesVersion } from "../../clients/kubernetes.js";
 import { imageNames } from "../../packaging/image-names.js";
-import { expectHealthy } from "./administration.js";
+import { expectHealthy, reset } from "./administration.js";
 import { type Cluster, page } from "./cluster.js";
 import { archiveOf, componentImage, controlPlaneImages, pauseImage } from "./images.js";
 import type { Machine } from "./machine.js";
 import { whileStopped } from "./static-pod.js";
+import { waitFor } from "./wait.js";
 
 const laterRelease = imageNames("99.0.0").kubeadm;
 const brokenRelease = imageNames("98.0.0").kubeadm;
+/** The cluster has no CoreDNS, and a busy machine does not finish kubeadm's trial Job within its 15 seconds. */
+const ignoredChecks = "--ignore-preflight-errors=CoreDNSUnsupportedPlugins,CoreDNSMigration,CreateJob";
 
 export async function upgrade(cluster: Cluster): Promise<void> {
   await cluster.ensure({ size: 3, etcd: "etcd-ts" });
@@ -18,7 +21,7 @@ export async function upgrade(cluster: Cluster): Promise<void> {
   for (const machine of cluster.members) {
     await loadControlPlane(machine);
     await cluster.step(`${machine.name} upgrades Kubernetes`, cluster.others(machine), () =>
-      machine.run(page.block(machine === first ? "kubeadm upgrade apply" : "kubeadm upgrade node")),
+      machine.run(machine === first ? applyCommand() : page.block("kubeadm upgrade node")),
     );
     assert.equal(machine.imageOf("kube-apiserver"), componentImage("kube-apiserver", kubernetesVersion));
     assert.equal(machine.imageOf("etcd"), cluster.image.name);
@@ -48,7 +51,7 @@ export async function failUpgrade(cluster: Cluster): Promise<void> {
   );
   await cluster.step(`an upgrade of ${machine.name} fails and rolls back`, cluster.others(machine), async () => {
     const { code, output } = await machine.attempt(
-      page.block("kubeadm upgrade apply", { "--yes": "--yes --config upgrade.json" }),
+      `${applyCommand()} --config upgrade.json`,
     );
     assert.notEqual(code, 0, output);
     assert.match(output, /rolled the state back/);
@@ -61,14 +64,23 @@ export async function failUpgrade(cluster: Cluster): Promise<void> {
 export async function restoreCopy(cluster: Cluster): Promise<void> {
   await cluster.ensure({ size: 3, etcd: "etcd-ts" });
   const machine = cluster.others(await cluster.leader())[0] as Machine;
-  await cluster.step(`${machine.name} returns to a copy of its live directory`, cluster.others(machine), async () => {
+  await cluster.step(`${machine.name} refuses a copy of its live directory, and is reset`, cluster.others(machine), async () => {
     // kubeadm too tries again if a file disappears during the copy.
     await machine.run("until rm -rf copy && cp -r /var/lib/etcd copy; do sleep 1; done");
     await cluster.writer.progress(cluster.members);
     await machine.run("rm -rf /var/lib/etcd/member && cp -r copy/member /var/lib/etcd/");
+    const starts = machine.logsOf("etcd").length;
     await whileStopped(machine, () => undefined);
+    // The copy lacks entries that the member has acknowledged to this leader.
+    await waitFor("refusal", () => machine.logsOf("etcd").slice(starts).join().includes("replace this member"));
+    await reset(cluster, machine);
   });
+  await cluster.join(machine);
   await expectHealthy(machine);
+}
+
+function applyCommand(): string {
+  return `${page.block("kubeadm upgrade apply").trim()} ${ignoredChecks}`;
 }
 
 function configure(cluster: Cluster, image: string): Promise<void> {
