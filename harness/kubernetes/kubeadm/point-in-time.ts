@@ -15,7 +15,7 @@ import { waitFor } from "./wait.js";
 import { deploy, expectPods } from "./workload.js";
 
 export async function restoreToTime(cluster: Cluster): Promise<void> {
-  await cluster.ensure({ size: existsSync("/work/h/kbackup/build/ONE") ? 1 : 3, etcd: "etcd-ts" }); // DEBUG
+  await cluster.ensure({ size: 3, etcd: "etcd-ts" });
   const s3 = await MockS3.start(balancerAddress);
   try {
     await startBackups(cluster, s3);
@@ -75,7 +75,7 @@ async function undoDeletion(cluster: Cluster, s3: MockS3): Promise<void> {
   for (const [name, bytes] of s3.objects)
     assert(!(name.endsWith(".gz") ? gunzipSync(bytes) : bytes).includes(password), `${name} shows a Secret`);
 
-  const undone = await restore(cluster, "the cluster is restored", (machine) => restoreMember(machine, members, time));
+  const undone = await restore(cluster, "the cluster is restored", (machine) => restoreMember(machine, time));
   assert(!undone.some((write) => earlier.includes(write)), "the restore has undone writes from before its time");
   await cluster.step("the kubelets and controllers agree with the restored state", members, async () => {
     const lastRevision = Math.max(...undone.map(({ revision }) => revision));
@@ -93,12 +93,11 @@ async function undoDeletion(cluster: Cluster, s3: MockS3): Promise<void> {
   });
 }
 
-async function restoreMember(machine: Machine, members: readonly Machine[], time: Date): Promise<number> {
+async function restoreMember(machine: Machine, time: Date): Promise<number> {
   const script = page.block("--time ", {
     "2026-12-24T09:30:00Z": time.toISOString(),
     "--name cp1": `--name ${machine.name}`,
     "urls https://10.0.0.1": `urls https://${machine.address}`,
-    ...(members.length === 1 ? {",cp2=https://10.0.0.2:2380,cp3=https://10.0.0.3:2380": ""} : {}), // DEBUG
   });
   return restoredRevision(await machine.run(script));
 }
@@ -115,4 +114,3 @@ async function expectBackups({ machines: [first], writer }: Cluster): Promise<vo
 function restoredRevision(output: string): number {
   return Number(/^Restored revision (\d+)/m.exec(output)?.[1] ?? assert.fail(output));
 }
-import { existsSync } from "node:fs"; // DEBUG

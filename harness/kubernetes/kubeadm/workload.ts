@@ -42,7 +42,10 @@ export async function expectPods(
 
 function deploymentOn(machine: string): object {
   const labels = { machine };
-  const env = ["namespace", "uid"].map((name) => ({ name, valueFrom: { fieldRef: { fieldPath: `metadata.${name}` } } }));
+  const env = ["namespace", "uid"].map((name) => ({
+    name,
+    valueFrom: { fieldRef: { fieldPath: `metadata.${name}` } },
+  }));
   const command = ["sh", "-c", "sleep infinity; exit", "$(namespace)/$(uid)"];
   const spec = {
     nodeSelector: { "kubernetes.io/hostname": machine },
