@@ -55,7 +55,8 @@ function checkLayout(file: string, directory: string): void {
 }
 
 function checkLicenses(root: string): void {
-  const packages: readonly string[] = readFileSync(join(root, "var/lib/dpkg/status"), "utf8").match(/(?<=^Package: ).*/gm) ?? [];
+  const packages: readonly string[] =
+    readFileSync(join(root, "var/lib/dpkg/status"), "utf8").match(/(?<=^Package: ).*/gm) ?? [];
   assert(packages.includes("libc6"));
   const sources = readFileSync(join(root, "usr/share/doc/SOURCES"), "utf8");
   for (const name of packages) {
