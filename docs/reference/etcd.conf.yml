@@ -211,7 +211,7 @@ max-client-connections: 0
 # Client connections from one IP address; more are closed at once. 0 sets no limit: thousands of clients may share an address.
 max-connections-per-address: 0
 
-# Largest size of the write-ahead log, including what a leader keeps for lagging followers; at least 320 MB. 0 means 1 GB, or more if --max-wals keeps more.
+# Largest size of the write-ahead log, including what a leader keeps for lagging followers; at least 320 MB. 0 means 1 GB, or more if --max-wals keeps more, or up to the size of the database while a follower catches up.
 max-wal-bytes: 0
 
 # Audit log file, with one JSON line per call: user, operation, keys, client address and result. stderr writes to standard error. Empty disables it.

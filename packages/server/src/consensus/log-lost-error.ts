@@ -1,4 +1,4 @@
-/** The leader knows that this member has acknowledged entries which its log does not have. */
+/** This member lacks entries that it has acknowledged, or the leader lacks committed ones. */
 export class LogLostError extends Error {
   override readonly name = "LogLostError";
 }
