@@ -23,7 +23,8 @@ const sample: readonly (readonly [name: string, side: Side])[] = [
   ["TestAuthWriteKey", "client"],
   ["TestWatch", "client"],
 ];
-const upgrades = /^Test(ReleaseUpgrade|ClusterUpgrade|Downgrade(Upgrade|Cancellation)|MixVersions|V2DeprecationSnapshot)/;
+const upgrades =
+  /^Test(ReleaseUpgrade|ClusterUpgrade|Downgrade(Upgrade|Cancellation)|MixVersions|V2DeprecationSnapshot)/;
 const programs: Readonly<Record<Side, string>> = { go: "Go's programs", server: "our etcd", client: "our etcdctl" };
 const shownLines = 30;
 const shownColumns = 400;
@@ -84,12 +85,7 @@ async function expectPass(tests: TestPackage, name: string, side: Side): Promise
   return "failed";
 }
 
-async function compare(
-  tests: TestPackage,
-  name: string,
-  sides: readonly Side[],
-  totals: Totals,
-): Promise<void> {
+async function compare(tests: TestPackage, name: string, sides: readonly Side[], totals: Totals): Promise<void> {
   const exception = exceptions[name];
   const able = sides.filter((side) => side !== "server" || exception === undefined);
   const parts: string[] = [];
