@@ -17,6 +17,9 @@ const deposedLeaders: Overrides = {
   leases: false,
 };
 
+/** Heartbeats often meet a held commit notice for a follower outside the quorum. */
+const heldNotices: Overrides = { members: 5, clients: 2, heartbeatMs: 20, heldMsMax: 200, seconds: 4 };
+
 export const peerMessagesBugs: readonly Bug[] = [
   {
     name: "read-request-confirms-others",
@@ -59,7 +62,7 @@ export const peerMessagesBugs: readonly Bug[] = [
     find: "if (notice !== undefined) sent.push(notice); sent.push(message);",
     replace:
       "if (notice !== undefined) sent.push(notice); sent.push({ ...message, commit: this.#takeNotice(to)?.commit ?? message.commit });",
-    replay: { seed: 2, overrides: { ...small, faults: ["delay"], heldMsMax: 200, requestsPerSecond: 20 } },
+    replay: { seed: 2, overrides: { ...small, ...heldNotices, faults: ["delay"], requestsPerSecond: 20 } },
   },
   {
     name: "lost-append-never-probed",
