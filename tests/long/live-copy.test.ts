@@ -174,14 +174,16 @@ describe("a directory that has Go etcd's database beside the imported one", () =
   });
 
   test("is not converted, which would overwrite Go's database", async () => {
-    await expect(convert((await rolledBack(6)).root)).rejects.toThrow("Go etcd may start from it as it is");
+    await expect(convert((await rolledBack(6)).root)).rejects.toThrow("start etcd-ts on it once");
   });
 
   test("stays as it is if Go's database does not fit the log", async () => {
     const { root } = await rolledBack(6);
     copy(`${imported}/${segment}`, `${root}/${segment}`);
-    await expect(run(layout, root)).rejects.toThrow(refusal("has lost records"));
+    await expect(run(layout, root)).rejects.toThrow(/snap\/db .* cannot replace .*lmdb-1.*move it elsewhere/);
     expect(databasesIn(root)).toEqual(["lmdb-1"]);
+    rmSync(`${root}/${goDatabase}`);
+    expect(await run(layout, root)).toBe(importedContents);
   });
 
   test("is not imported again after a start that ended before it moved Go's database away", async () => {

@@ -140,7 +140,7 @@ export const diagnosisWords = {
     checkPeers:
       "If it lasts, check the connections in the table below, and each member's log for slow disks. To see every member's state:",
     reclaim:
-      'Delete keys that you do not need, or raise --quota-backend-bytes (the memory limit, if the member logs "memory quota exceeded"). Then discard all history and reclaim the space:',
+      'Delete keys that you do not need, or raise --quota-backend-bytes (the memory limit, if the member logs "memory quota exceeded"). If you delete keys, repeat this check, because the revision below must include the deletion. Then discard all history and reclaim the space:',
     disarm: "Disarm the alarm:",
     repairCopying: "It is repairing itself with a copy from another member, and will serve again. Check its disk.",
     repairWaiting:

@@ -338,7 +338,7 @@ export const healthWords = {
     replaceByHand: `或者手动替换：停止该成员并执行以下命令，在命令等待期间以空数据目录启动该成员，并用命令输出的设置代替 --join 相关参数。${moveLog}`,
     checkPeers: "如果持续如此，请检查下表中的连接情况，并查看各成员日志中是否有磁盘过慢的记录。查看各成员状态：",
     reclaim:
-      "删除不需要的键，或调大 --quota-backend-bytes（若成员日志中有 “memory quota exceeded”，则调大内存上限）。然后清除全部历史并回收空间：",
+      "删除不需要的键，或调大 --quota-backend-bytes（若成员日志中有 “memory quota exceeded”，则调大内存上限）。如果删除了键，请重新检查，因为下面的修订版本必须包含该删除。然后清除全部历史并回收空间：",
     disarm: "解除警报：",
     repairCopying: "它正在用其他成员的副本自行修复，完成后会恢复服务。请检查它的磁盘。",
     repairWaiting: "一旦有健康成员发来副本，它就会自行修复。仅当其日志表明没有成员能提供副本时，才继续下一步。",

@@ -84,6 +84,16 @@ test.each([
   expect(steps.findIndex(({ text }) => text.includes("longer --command-timeout"))).toBe(isAdvised ? 0 : -1);
 });
 
+test.each([
+  ["tls: failed to verify certificate: x509: certificate signed by unknown authority", true],
+  ["remote error: tls: certificate required", true],
+  // A quarantined member refuses gRPC in this way.
+  ["remote error: tls: no application protocol", false],
+])("when every endpoint fails with %j, the advice is only about certificates: %s", (error, isOnly) => {
+  const results = resultsFor([], [{ endpoint: "a", error }]);
+  expect([results.includes("--cacert"), results.includes("--restore-from")]).toEqual([isOnly, !isOnly]);
+});
+
 test("members that wait on an old log are told to move it", () => {
   const error = `${waitingToJoin} (its --wal-dir has an old log, so it does not restore)`;
   const results = resultsFor(

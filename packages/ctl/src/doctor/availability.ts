@@ -108,6 +108,11 @@ function noMember(survey: Survey, context: RemedyContext): CheckResult {
     const steps = waitingAdvice(survey).map((text) => ({ text, commands: [] }));
     return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, ...steps);
   }
+  if (given.every(({ error = "" }) => /x509: |tls: .*certificate/.test(error))) {
+    const text =
+      "The endpoints accept connections, but a certificate is refused. Check --cacert, --cert and --key, the names in --endpoints, and whether a certificate has expired (docs/incidents/connections.md).";
+    return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, { text, commands: [] });
+  }
   const text =
     "Check that the members are running, and check --endpoints and the certificates. A member that has had no quorum " +
     "since its start accepts connections but does not respond: give its peer URL as --endpoints, with a peer certificate if it needs one.";

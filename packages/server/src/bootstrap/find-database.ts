@@ -35,6 +35,8 @@ export interface FoundDatabase {
   readonly description: string;
   /** Whether it was made from the database of Go etcd just now. */
   readonly isImported: boolean;
+  /** The directory of an earlier import, which this one replaces. */
+  readonly outdated?: string | undefined;
   /** The database matches the log: one that was built just now becomes the live one. */
   accept(): Promise<void>;
   /** The database is closed and will not be used: one that was built just now is removed. */
@@ -104,7 +106,7 @@ async function buildFirstDatabase(
       }
       if (isImported) await disk.remove(notePath(memberDirectory));
     };
-    return { database, directory, description, isImported, accept, abandon };
+    return { database, directory, description, isImported, outdated, accept, abandon };
   } catch (error) {
     await database.close();
     await abandon();

@@ -63,8 +63,13 @@ export async function convertToGo(env: OfflineEnv, config: MemberConfig): Promis
   const member = `${config.dataDir}/member`;
   const directory = await liveDirectory(disk, member);
   const walDirectory = config.walDir ?? `${member}/wal`;
-  if (directory === undefined || (await isImportOutdated(env, { memberDirectory: member, walDirectory }))) {
+  if (directory === undefined) {
     throw new BootstrapError(`${config.dataDir} is no data directory of etcd-ts: Go etcd may start from it as it is`);
+  }
+  if (await isImportOutdated(env, { memberDirectory: member, walDirectory })) {
+    throw new BootstrapError(
+      `${config.dataDir} has a database of Go etcd again, which a conversion would overwrite; if Go etcd does not start from it, start etcd-ts on it once, and then convert it`,
+    );
   }
   // Go's format has no place for the finding.
   const finding = await recordedDamage(disk, directory);

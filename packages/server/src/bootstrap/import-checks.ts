@@ -34,7 +34,8 @@ const startFormer = "start the former etcd again, which needs no conversion";
 export function refuseOlderCluster(data: ImportedData): void {
   if (isFreshlyRestored(data) || !isOlderCluster(data)) return;
   const finding = `${data.dataDir} belongs to a cluster of etcd 3.5 or older, and only data of 3.6 and 3.7 can be imported`;
-  throw new BootstrapError(withAdvice(finding, `${startFormer}; ${upgradeFirst}`));
+  const absent = "the cluster's version rises only while all members run, so start or remove those that are down";
+  throw new BootstrapError(withAdvice(finding, `${startFormer}; ${absent}; ${upgradeFirst}`));
 }
 
 /** The first election begins term 2. Until then, the cluster version is that of the snapshot's cluster. */

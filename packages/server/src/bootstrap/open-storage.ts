@@ -14,7 +14,7 @@ import { readOwner, writeOwner } from "../storage/backend/owner.js";
 import type { CheckpointFacts } from "../storage/checkpoint/checkpointer.js";
 import { loadCheckpoint } from "../storage/checkpoint/load-checkpoint.js";
 import { describeRecordedDamage } from "../storage/data-record.js";
-import { explainWalError } from "../storage/recovery-advice.js";
+import { explainWalError, replaceOrRestore, withAdvice, withoutAdvice } from "../storage/recovery-advice.js";
 import { finishSwitch } from "../storage/snapshot/finish-switch.js";
 import { databaseFacts } from "./database-facts.js";
 import { findDatabase, type MemberDirectories } from "./find-database.js";
@@ -84,6 +84,10 @@ async function open(
   } catch (error) {
     // The first error is the one to report.
     await Promise.allSettled([log?.wal.close(), live.backend.close().then(found.abandon)]);
-    throw error;
+    if (found.outdated === undefined || !(error instanceof BootstrapError)) throw error;
+    // Our own database may be intact, so this must not count as a loss of data, for which `--join` takes a new id.
+    const finding = `${memberDirectory}/snap/db is a database of Go etcd that cannot replace ${found.outdated}: ${withoutAdvice(error.message)}`;
+    const step = `if that file was copied there, move it elsewhere and start again. If Go etcd has run on it, then ${replaceOrRestore}`;
+    throw new BootstrapError(withAdvice(finding, step), { cause: error });
   }
 }

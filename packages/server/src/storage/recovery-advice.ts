@@ -5,6 +5,7 @@ import { WalError } from "./wal/errors.js";
 
 const guide = "docs/incidents/start.md";
 const replace = 'if the other members have a quorum, replace this member ("etcdctl member replace")';
+const beforeAdvice = ". No data was deleted. To recover: ";
 const restore = 'restore a backup ("etcdutl snapshot restore")';
 
 /** The way out when this member's data cannot be used. */
@@ -62,7 +63,11 @@ export function pointCurrent(member: string, names: readonly string[]): string {
 
 /** One line: what was found, then what to do about it. */
 export function withAdvice(finding: string, advice: string = replaceOrRestore): string {
-  return `${finding}. No data was deleted. To recover: ${advice}`;
+  return finding + beforeAdvice + advice;
+}
+
+export function withoutAdvice(message: string): string {
+  return message.split(beforeAdvice)[0] as string;
 }
 
 /** Whether a segment of the log cannot be read. A failed write does not count, because the records are still there. */
