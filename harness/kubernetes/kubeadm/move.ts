@@ -32,9 +32,14 @@ export async function moveBack(cluster: Cluster): Promise<void> {
   await cluster.editConfiguration(({ etcd }) =>
     Object.assign(etcd.local, { imageRepository: undefined, imageTag: undefined }),
   );
-  await cluster.step("the cluster goes down to version 3.6", cluster.members, () =>
-    first.run(page.block("downgrade enable")),
-  );
+  await cluster.step("the cluster goes down to version 3.6", cluster.members, async () => {
+    await first.run(page.block("downgrade enable"));
+    await waitFor("storage version 3.6 on all members", async () => {
+      // The storage version follows the member's own.
+      const lowered = (await first.run(page.block("endpoint status"))).match(/3\.7\.\d+ +[|│] +3\.6\.0/g);
+      return lowered?.length === cluster.members.length;
+    });
+  });
   for (const machine of cluster.members) await toGo(cluster, machine);
   await waitFor("end of the downgrade", () =>
     first.withClient(async ({ maintenance }) => !(await maintenance.status()).downgradeInfo?.enabled),

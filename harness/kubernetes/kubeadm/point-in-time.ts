@@ -7,10 +7,10 @@ import { generateIdentity, identityToRecipient } from "age-encryption";
 import { parse } from "yaml";
 import { MockS3 } from "../../backups/mock-s3.js";
 import { expectHealthy } from "./administration.js";
-import { type Cluster, page as mainPage } from "./cluster.js";
+import { type Cluster, page } from "./cluster.js";
 import { balancerAddress } from "./load-balancer.js";
 import type { Machine } from "./machine.js";
-import { kubectlAt, page, restore } from "./restore.js";
+import { kubectlAt, restore } from "./restore.js";
 import { waitFor } from "./wait.js";
 import { deploy, expectPods } from "./workload.js";
 
@@ -40,7 +40,7 @@ async function startBackups(cluster: Cluster, s3: MockS3): Promise<void> {
     machine.write(".bashrc", machine.read(".bashrc") + page.block("with_s3()", store));
     machine.write("key.txt", identity);
     await cluster.step(`${machine.name} gets the flags for backups`, cluster.others(machine), () =>
-      machine.run(mainPage.block("kubeadm upgrade node")),
+      machine.run(page.block("kubeadm upgrade node")),
     );
   }
   await waitFor("first backup", () => first.run(page.block("backup verify")));

@@ -1,13 +1,10 @@
 /** What the restore of a snapshot and the restore to a point in time have in common. */
 
 import assert from "node:assert/strict";
-import { Page } from "../page.js";
 import { apiServerPort } from "./api-server.js";
-import type { Cluster } from "./cluster.js";
+import { type Cluster, page } from "./cluster.js";
 import type { Machine } from "./machine.js";
 import type { Write } from "./writer.js";
-
-export const page: Page = new Page("docs/operations/kubeadm-backup.md");
 
 /**
  * Stops all control planes, calls `restoreOn` for each, and starts them again. `restoreOn` returns the revision that it

@@ -25,8 +25,10 @@ export async function moveSingle(cluster: Cluster): Promise<void> {
       waitFor("change of the manifest", () => machine.imageOf("etcd") !== cluster.image.name).then(() =>
         machine.run("systemctl start kubelet"),
       ),
+      waitFor("Go's image in the manifest", () => machine.imageOf("etcd") === goImage).then(() =>
+        machine.run("mv /etc/kubernetes/kube-apiserver.yaml /etc/kubernetes/manifests/"),
+      ),
     ]);
-    await machine.run("mv /etc/kubernetes/kube-apiserver.yaml /etc/kubernetes/manifests/");
   });
   assert.equal(machine.imageOf("etcd"), goImage);
   await toEtcdTs(cluster, machine);

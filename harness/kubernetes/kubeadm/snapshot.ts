@@ -6,8 +6,8 @@
 
 import assert from "node:assert/strict";
 import { foreignPrograms, repository } from "../../repository.js";
-import type { Cluster } from "./cluster.js";
-import { page, restore } from "./restore.js";
+import { type Cluster, page } from "./cluster.js";
+import { restore } from "./restore.js";
 
 interface Variant {
   readonly name: string;

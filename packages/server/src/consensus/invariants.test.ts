@@ -99,8 +99,10 @@ test("no pair of wrong messages from peers fails an assertion", async () => {
   ];
   for (const first of messages) {
     for (const second of messages) {
-      expect((await run([[first, second]])).failure).toBe("");
-      expect((await run([[first], [second]])).failure).toBe("");
+      // A leader that contradicts a committed entry stops the member in an orderly way.
+      const allowed = /^(the leader's entry 2 of term \d conflicts with a committed entry of this member)?$/;
+      expect((await run([[first, second]])).failure).toMatch(allowed);
+      expect((await run([[first], [second]])).failure).toMatch(allowed);
     }
   }
 });

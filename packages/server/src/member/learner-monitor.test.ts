@@ -60,7 +60,8 @@ test("a replica that is cut off starts no reads, and its lag grows", () => {
 
 test("the readiness check of a replica that is cut off fails without a read", async () => {
   const { monitor, after } = monitorOf();
-  const probe = memberProbe({ learner: monitor, linearizableRead: (done) => done(undefined) } as never);
+  const member = { learner: monitor, quarantine: {}, clock: { setTimer: () => ({ cancel: () => {} }) } };
+  const probe = memberProbe({ ...member, linearizableRead: (done) => done(undefined) } as never);
   after({ isCutOff: true });
   expect(await probe.linearizableRead()).toBe("etcdserver: no leader");
   after({ isCutOff: false });
