@@ -92,6 +92,7 @@ export interface Disk {
   readFile(path: string): Promise<Uint8Array | undefined>;
   /** Names in a directory, sorted; empty when the directory does not exist. */
   list(path: string): Promise<readonly string[]>;
+  /** A path that ends in `/.` exists only if it names a directory. */
   exists(path: string): Promise<boolean>;
   /** Permission bits of a path, e.g. 0o700. */
   mode(path: string): Promise<number>;

@@ -281,7 +281,8 @@ export class SimDisk implements Disk {
   }
 
   exists(path: string): Promise<boolean> {
-    return this.operate(() => this.#content.files.has(path) || this.#content.directories.has(path));
+    const directory = path.replace(/\/\.$/, "");
+    return this.operate(() => this.#content.files.has(path) || this.#content.directories.has(directory));
   }
 
   mode(): Promise<number> {

@@ -82,7 +82,7 @@ export class MemoryDisk implements Disk {
   }
 
   async exists(path: string): Promise<boolean> {
-    return this.#files.has(path) || this.#directories.has(path);
+    return this.#files.has(path) || this.#directories.has(path.replace(/\/\.$/, ""));
   }
 
   async mode(): Promise<number> {
