@@ -46,7 +46,7 @@ async function saveAndRestore(cluster: Cluster, { name, etcdctl, etcdutl, hostPa
   await cluster.writer.progress([machine]);
   await restore(cluster, `${name} restores a snapshot`, async () => {
     const directory = hostPath ?? "/var/lib/etcd";
-    await run(page.block("restore snapshot.db", { "--data-dir /var/lib/etcd": `--data-dir ${directory}` }));
+    await run(page.block("restore snapshot.db", { "/var/lib/etcd": directory }));
     await machine.run(`sed --in-place 's|path: /var/lib/etcd$|path: ${directory}|' /etc/kubernetes/etcd.yaml`);
     return revision;
   });

@@ -11,7 +11,7 @@ export const directoryFlags: readonly FlagSpec[] = [
 
 const downgradeFirst = `Go etcd 3.6 refuses this directory, because the cluster version is 3.7. To go back to 3.6, start etcd-ts on it again,
 run "etcdctl downgrade enable 3.6", and convert it once more. If this is a learner whose only voter already runs 3.6,
-remove it and add it again instead; see docs/operations/move.md
+remove it instead, and add it again with an empty data directory; see docs/operations/move.md
 `;
 
 /** Not among etcd's: the way back to Go etcd. */

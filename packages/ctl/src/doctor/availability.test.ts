@@ -86,9 +86,11 @@ test.each([
 
 test.each([
   ["tls: failed to verify certificate: x509: certificate signed by unknown authority", true],
-  ["remote error: tls: certificate required", true],
+  ["tlsv13 alert certificate required", true],
+  ["tlsv1 alert unknown ca", true],
+  ["sslv3 alert certificate expired", true],
   // A quarantined member refuses gRPC in this way.
-  ["remote error: tls: no application protocol", false],
+  ["tlsv1 alert no application protocol", false],
 ])("when every endpoint fails with %j, the advice is only about certificates: %s", (error, isOnly) => {
   const results = resultsFor([], [{ endpoint: "a", error }]);
   expect([results.includes("--cacert"), results.includes("--restore-from")]).toEqual([isOnly, !isOnly]);

@@ -108,9 +108,9 @@ function noMember(survey: Survey, context: RemedyContext): CheckResult {
     const steps = waitingAdvice(survey).map((text) => ({ text, commands: [] }));
     return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, ...steps);
   }
-  if (given.every(({ error = "" }) => /x509: |tls: .*certificate/.test(error))) {
+  if (given.some(({ error = "" }) => /x509: |alert (unknown ca|[a-z ]*certificate)/.test(error))) {
     const text =
-      "The endpoints accept connections, but a certificate is refused. Check --cacert, --cert and --key, the names in --endpoints, and whether a certificate has expired (docs/incidents/connections.md).";
+      "An endpoint accepts connections, but a certificate is refused. Check --cacert, --cert and --key, the names in --endpoints, and whether a certificate has expired (docs/incidents/connections.md).";
     return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, { text, commands: [] });
   }
   const text =

@@ -3,6 +3,7 @@
  * an empty one, and nothing is deleted here but a first database that was never completed.
  */
 
+import { ImageFormatError } from "@etcd-ts/bbolt";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { Database } from "../database.js";
 import type { Disk, Env } from "../env.js";
@@ -19,7 +20,7 @@ import {
 import { pointCurrent, withAdvice } from "../storage/recovery-advice.js";
 import { hasGoDatabase, importGoDatabase } from "../storage/snapshot/import-go-database.js";
 import { Wal } from "../storage/wal/wal.js";
-import { isImportOutdated, notePath } from "./outdated-import.js";
+import { isImportOutdated, notePath, refusalOfImport } from "./outdated-import.js";
 
 type DatabaseEnv = Omit<Env, "network">;
 
@@ -110,6 +111,7 @@ async function buildFirstDatabase(
   } catch (error) {
     await database.close();
     await abandon();
-    throw error;
+    if (outdated === undefined || !(error instanceof ImageFormatError)) throw error;
+    throw refusalOfImport(memberDirectory, outdated, error);
   }
 }

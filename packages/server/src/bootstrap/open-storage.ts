@@ -14,13 +14,14 @@ import { readOwner, writeOwner } from "../storage/backend/owner.js";
 import type { CheckpointFacts } from "../storage/checkpoint/checkpointer.js";
 import { loadCheckpoint } from "../storage/checkpoint/load-checkpoint.js";
 import { describeRecordedDamage } from "../storage/data-record.js";
-import { explainWalError, replaceOrRestore, withAdvice, withoutAdvice } from "../storage/recovery-advice.js";
+import { explainWalError } from "../storage/recovery-advice.js";
 import { finishSwitch } from "../storage/snapshot/finish-switch.js";
 import { databaseFacts } from "./database-facts.js";
 import { findDatabase, type MemberDirectories } from "./find-database.js";
 import { refuseMisplacedLog } from "./misplaced-log.js";
 import { type LogOptions, type OpenedLog, openLog } from "./open-log.js";
 import { retireOtherDatabases } from "./other-databases.js";
+import { refusalOfImport } from "./outdated-import.js";
 import { type RestoreParts, refuseNewerData, restoreState } from "./restore-state.js";
 
 export interface StorageOptions extends Omit<RestoreParts, "backend"> {
@@ -85,9 +86,6 @@ async function open(
     // The first error is the one to report.
     await Promise.allSettled([log?.wal.close(), live.backend.close().then(found.abandon)]);
     if (found.outdated === undefined || !(error instanceof BootstrapError)) throw error;
-    // Our own database may be intact, so this must not count as a loss of data, for which `--join` takes a new id.
-    const finding = `${memberDirectory}/snap/db is a database of Go etcd that cannot replace ${found.outdated}: ${withoutAdvice(error.message)}`;
-    const step = `if that file was copied there, move it elsewhere and start again. If Go etcd has run on it, then ${replaceOrRestore}`;
-    throw new BootstrapError(withAdvice(finding, step), { cause: error });
+    throw refusalOfImport(memberDirectory, found.outdated, error);
   }
 }

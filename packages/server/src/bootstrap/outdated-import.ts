@@ -7,8 +7,10 @@
 import { bytesFromLatin1, equalBytes } from "@etcd-ts/api";
 import { ImageFile, ImageFormatError } from "@etcd-ts/bbolt";
 import { readUint64 } from "@etcd-ts/store/internal/rows";
+import { BootstrapError } from "../config/bootstrap-error.js";
 import type { Disk, Env } from "../env.js";
 import { currentDatabase } from "../storage/backend/directory.js";
+import { replaceOrRestore, withAdvice, withoutAdvice } from "../storage/recovery-advice.js";
 import { hasGoDatabase } from "../storage/snapshot/import-go-database.js";
 import { openImage } from "../storage/snapshot/import-image.js";
 import { findLatestMark } from "../storage/wal/log-reader.js";
@@ -40,6 +42,13 @@ export async function isImportOutdated(
   if (!wasPutBack || walDirectory === undefined || !(await Wal.exists(disk, walDirectory))) return false;
   // Go etcd cannot have run on a database that the log has left behind.
   return goIndex >= (await findLatestMark(disk, digest, walDirectory)).index;
+}
+
+/** Our own database may be intact, so the cause must not count as a loss of data, for which `--join` takes a new id. */
+export function refusalOfImport(memberDirectory: string, outdated: string, cause: Error): BootstrapError {
+  const finding = `${memberDirectory}/snap/db is a database of Go etcd that cannot replace ${outdated}: ${withoutAdvice(cause.message)}`;
+  const step = `if that file was copied there, move it elsewhere and start again. If Go etcd has run on it, then ${replaceOrRestore}`;
+  return new BootstrapError(withAdvice(finding, step), { cause });
 }
 
 /** Resolves with 0 for a file that is damaged or has no index. */
