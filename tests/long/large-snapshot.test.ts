@@ -56,5 +56,6 @@ test("a new member needs one snapshot, although 900 MB are written during it", {
 
   const member = await joining;
   onTestFinished(() => member.close());
-  expect((await leader.get("/metrics")).body).toMatch(/^etcd_network_snapshot_send_success\{.*\} 1$/m);
+  const { body } = await leader.get("/metrics");
+  expect(/^etcd_network_snapshot_send_success\{.*\} (.*)$/m.exec(body)[1]).toBe("1");
 });

@@ -38,7 +38,10 @@ export class LogRetention {
           settings.maxWalBytes ? 0 : Math.min(ports.backend().sizeInUseBytes(), (wal.freeBytes() ?? 0) / 2),
         readsWal: limit !== 0,
         followerIndexes: () =>
-          raft.status().progress.map(({ state, match, next }) => (state === "replicate" ? match : next - 1)),
+          raft.status().progress.map(({ state, match, next, pendingSnapshot }) =>
+            // A repeated rejection can lower `next` while a snapshot is on its way.
+            state === "replicate" ? match : Math.max(next - 1, pendingSnapshot),
+          ),
         replicatedIndex: () => raft.replicatedIndex,
         catchUpBytesMax: bytesMax,
         memoryBytesMax: settings.logMemoryBytesMax ?? defaultMemoryBytesMax,
