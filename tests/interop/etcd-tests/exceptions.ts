@@ -36,6 +36,10 @@ export const exceptions: Readonly<Record<string, Exception>> = {
   TestDowngradeUpgradeClusterOf1WithSnapshot: snapFiles,
   TestDowngradeUpgradeClusterOf3WithSnapshot: snapFiles,
   TestV2DeprecationSnapshotMatches: snapFiles,
+  TestMixVersionsSnapshotByMockingPartition: {
+    reason: "expects a snapshot after 30 writes, but our leader still has those entries and sends them",
+    instead: olderVersions,
+  },
   TestNoMetricsMissing: {
     reason: "wants the metrics of Go's runtime, go_*; it misses no others",
     instead: "tests/interop/metrics.test.ts",
