@@ -8,7 +8,7 @@ import { bytesFromLatin1, equalBytes } from "@etcd-ts/api";
 import { ImageFile, ImageFormatError } from "@etcd-ts/bbolt";
 import { readUint64 } from "@etcd-ts/store/internal/rows";
 import { BootstrapError } from "../config/bootstrap-error.js";
-import type { Disk, Env } from "../env.js";
+import { type Disk, DiskError, type Env } from "../env.js";
 import { currentDatabase } from "../storage/backend/directory.js";
 import { replaceOrRestore, withAdvice, withoutAdvice } from "../storage/recovery-advice.js";
 import { hasGoDatabase } from "../storage/snapshot/import-go-database.js";
@@ -53,7 +53,12 @@ export function refusalOfImport(memberDirectory: string, outdated: string, cause
 
 /** Resolves with 0 for a file that is damaged or has no index. */
 async function appliedIndexOf(disk: Disk, path: string): Promise<number> {
-  const file = await disk.open(path, "read");
+  const file = await disk.open(path, "read").catch((error: unknown) => {
+    // An embedding program's own `Disk` may not know `/.`, so this can be the directory that stands in the file's place.
+    if (error instanceof DiskError && ["EISDIR", "ENOENT"].includes(error.code)) return undefined;
+    throw error;
+  });
+  if (file === undefined) return 0;
   try {
     const image = new ImageFile(file, await file.size());
     for (const row of (await openImage(image)).rows("meta")) {
