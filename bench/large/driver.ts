@@ -7,13 +7,14 @@ import { Readable, type Writable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { goProgram } from "../go-program.js";
-import { type Pod, pod, podPrefix } from "./pods.js";
+import { type Pod, pod, podKey, podPrefix } from "./pods.js";
 
 export interface Dataset {
   readonly name: string;
   readonly prefix: string;
   /** Of key and value together. */
   readonly meanBytes: number;
+  key(number: number): Buffer;
   record(number: number, version: number): Pod;
 }
 
@@ -35,7 +36,7 @@ export interface Driven {
   readonly ms: number;
 }
 
-export const pods: Dataset = { name: "pods", prefix: podPrefix, meanBytes: 14_850, record: pod };
+export const pods: Dataset = { name: "pods", prefix: podPrefix, meanBytes: 14_850, key: podKey, record: pod };
 export const randomValues: Dataset = randomDataset("random 2 kB values", "/random/", 2048);
 export const largeValues: Dataset = randomDataset("random 15 kB values", "/large/", 15_000);
 export const smallWrites: Dataset = randomDataset("small writes", "/writes/", 224);
@@ -47,7 +48,7 @@ export function podHeads(valueBytes: number): Dataset {
     const { key, value } = pod(number, version);
     return { key, value: value.subarray(0, valueBytes) };
   };
-  return { name: `${valueBytes} B of each pod`, prefix: podPrefix, meanBytes: 65 + valueBytes, record };
+  return { name: `${valueBytes} B of each pod`, prefix: podPrefix, meanBytes: 65 + valueBytes, key: podKey, record };
 }
 
 /** Keys have 45 bytes and come in no order. Values cannot be compressed. */
@@ -56,16 +57,19 @@ function randomDataset(name: string, prefix: string, valueBytes: number): Datase
   const stream = (): ReturnType<typeof createCipheriv> =>
     createCipheriv("aes-128-ctr", Buffer.alloc(16), Buffer.alloc(16));
   let random = stream();
+  const key = (number: number): Buffer => {
+    const id = (Math.imul(number, 0x9e3779b1) >>> 0).toString(16).padStart(8, "0");
+    return Buffer.from(`${prefix}tenant-${id.slice(0, 3)}/objects/${id}-`.padEnd(45, String(number)));
+  };
   return {
     name,
     prefix,
     meanBytes: 45 + valueBytes,
+    key,
     record: (number, version) => {
       // Each server's data begins with this record, so that both get the same bytes.
       if (number === 0 && version === 0) random = stream();
-      const id = (Math.imul(number, 0x9e3779b1) >>> 0).toString(16).padStart(8, "0");
-      const key = `${prefix}tenant-${id.slice(0, 3)}/objects/${id}-`.padEnd(45, String(number));
-      return { key: Buffer.from(key), value: random.update(zeros) };
+      return { key: key(number), value: random.update(zeros) };
     },
   };
 }
@@ -95,7 +99,7 @@ export function loadRecords(data: Dataset, count: number, updates: number): read
     const read = (i * 7_368_787 + 1) % count;
     return [
       data.record((i * 1_000_003) % count, 2 + Math.floor(i / count)),
-      { key: data.record(read, 1).key, value: Buffer.alloc(0) },
+      { key: data.key(read), value: Buffer.alloc(0) },
     ];
   }).flat();
 }
@@ -138,7 +142,7 @@ export function mixedLoad(endpoints: string, data: Dataset, { count, share, goes
     for (let sent = 0; goesOn(sent / rate); sent++) {
       const i = mixedUpdates++;
       yield data.record((i * 1_000_003) % count, 2);
-      yield { key: data.record((i * 7_368_787 + 1) % count, 1).key, value: Buffer.alloc(0) };
+      yield { key: data.key((i * 7_368_787 + 1) % count), value: Buffer.alloc(0) };
     }
   }
   const listKeys = Math.min(count, Math.ceil(20_000 * share));
@@ -148,7 +152,7 @@ export function mixedLoad(endpoints: string, data: Dataset, { count, share, goes
 /** 100 gets a second of four keys. Their first reads, which may be cold, are less than 1 % of 5 s or more. */
 export function hotGets(endpoints: string, data: Dataset, seconds: number): Promise<Driven> {
   const rate = 100;
-  const hot = [0, 1, 2, 3].map((number) => ({ key: data.record(number, 1).key, value: Buffer.alloc(0) }));
+  const hot = [0, 1, 2, 3].map((number) => ({ key: data.key(number), value: Buffer.alloc(0) }));
   const gets = Array.from({ length: Math.ceil((seconds * rate) / hot.length) }, () => hot).flat();
   return drive([endpoints, "send", String(rate)], gets);
 }

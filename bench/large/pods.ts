@@ -27,12 +27,24 @@ export function validPod(number: number, version = 0): Pod {
   return podIn("valid", number, version);
 }
 
+/** The key of `pod(number)`, which costs far less than its value. */
+export function podKey(number: number): Buffer {
+  return keyOf(drawWorkload(new Dice(number, 1), "published"), number);
+}
+
 type Variant = "published" | "valid";
 
 function podIn(variant: Variant, number: number, version: number): Pod {
   const dice = new Dice(number, 1);
-  const workload = workloadOf(Math.floor(dice.fraction() ** 2 * workloadCount), variant);
-  return podOf(workload, { number, version, dice });
+  return podOf(drawWorkload(dice, variant), { number, version, dice });
+}
+
+function drawWorkload(dice: Dice, variant: Variant): Workload {
+  return workloadOf(Math.floor(dice.fraction() ** 2 * workloadCount), variant);
+}
+
+function keyOf({ namespace, replicaSet }: Workload, number: number): Buffer {
+  return Buffer.from(`${podPrefix}${namespace}/${replicaSet}-${suffixOf(number)}`, "latin1");
 }
 
 const workloadCount = 4000;
@@ -460,7 +472,7 @@ function podOf(workload: Workload, { number, version, dice }: { number: number; 
   );
   const value = `k8s\0${field(1, field(1, "v1"), field(2, "Pod"))}${field(2, metadata, spec, status)}${field(3)}${field(4)}`;
   return {
-    key: Buffer.from(`${podPrefix}${workload.namespace}/${name}`, "latin1"),
+    key: keyOf(workload, number),
     value: Buffer.from(value, "latin1"),
   };
 }
