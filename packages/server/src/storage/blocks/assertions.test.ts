@@ -22,7 +22,7 @@ test.each([
   ["repeats a row", TreeBuilder, "addRow", (add, row) => [add(row), add(row)], "keys of a tree ascend"],
   ["misplaces changes", Changes, "lowerBound", (_, _key, _from, to) => to, "keys of a tree ascend"],
   ["drops a row", TreeBuilder, "addRow", (add, row) => row.key.at(-1) === 48 || add(row), "only the rows"],
-  ["drops a subtree", TreeBuilder, "addSubtree", () => {}, "only the rows"],
+  ["drops a subtree", TreeBuilder, "addChildren", () => {}, "only the rows"],
   ["misses a deletion", Block, "find", () => -1, "only the rows"],
   ["cuts a value", TreeBuilder, "addRow", (add, row) => add({ ...row, value: row.value.slice(1) }), "only the bytes"],
   ["reuses a key's buffer", TreeBuilder, "addRow", (add, row) => [add(row), row.key.fill(0)], "a new block has"],

@@ -35,6 +35,13 @@ export interface Entry {
   readonly checksum: number;
 }
 
+/** The entries of a branch from `start` up to `end`. */
+export interface Children {
+  readonly branch: Block;
+  readonly start: number;
+  readonly end: number;
+}
+
 const entriesAt = 2;
 const entryBytes = 12;
 
@@ -52,6 +59,41 @@ export class Block {
     this.isBranch = bytes[0] === blockKind.branch;
     this.#keysAt = entriesAt + this.count * entryBytes;
     this.#valuesAt = this.#keyAt(this.count);
+  }
+
+  /** Lays out a branch of 1 to 255 entries of other branches, in the bytes that `allocate` returns. */
+  static join(parts: readonly Children[], allocate: (size: number) => Uint8Array): Block {
+    let count = 0;
+    let keyBytes = 0;
+    let valueBytes = 0;
+    for (const { branch, start, end } of parts) {
+      count += end - start;
+      keyBytes += branch.#keyAt(end) - branch.#keyAt(start);
+      valueBytes += branch.#valueAt(end) - branch.#valueAt(start);
+    }
+    assert(count <= 0xff, "the number of entries fits into a byte");
+    const keysAt = entriesAt + count * entryBytes;
+    const valuesAt = keysAt + keyBytes;
+    const bytes = allocate(valuesAt + valueBytes);
+    bytes[0] = blockKind.branch;
+    bytes[1] = count;
+    let at = entriesAt;
+    let keyEnd = 0;
+    let valueEnd = 0;
+    for (const { branch, start, end } of parts) {
+      bytes.set(branch.bytes.subarray(branch.#keyAt(start), branch.#keyAt(end)), keysAt + keyEnd);
+      bytes.set(branch.bytes.subarray(branch.#valueAt(start), branch.#valueAt(end)), valuesAt + valueEnd);
+      const keyShift = keyEnd - branch.#keyAt(start);
+      const valueShift = valueEnd - branch.#valueAt(start);
+      for (let position = start + 1; position <= end; position++, at += entryBytes) {
+        keyEnd = keyShift + branch.#keyAt(position);
+        valueEnd = valueShift + branch.#valueAt(position);
+        setInt32(bytes, at, keyEnd);
+        setInt32(bytes, at + 4, valueEnd);
+        setInt32(bytes, at + 8, 0);
+      }
+    }
+    return new Block(bytes);
   }
 
   /** Bytes with the values uncompressed. */
@@ -76,10 +118,12 @@ export class Block {
   /** Whether the header describes these bytes, and the keys ascend. The bytes may be anything. */
   isWellFormed(): boolean {
     if (this.count === 0 || this.#keysAt > this.bytes.length || this.#valuesAt > this.bytes.length) return false;
-    for (let position = 0; position < this.count; position++) {
-      if (this.#keyAt(position + 1) < this.#keyAt(position) || this.#keyAt(position + 1) > this.#valuesAt) return false;
-      if (this.#valueAt(position + 1) < this.#valueAt(position)) return false;
-      if (position > 0 && this.compare(position - 1, this.key(position)) >= 0) return false;
+    for (let position = 0, previous = 0, start = this.#keysAt; position < this.count; position++) {
+      const end = this.#keyAt(position + 1);
+      if (end < start || end > this.#valuesAt || this.#valueAt(position + 1) < this.#valueAt(position)) return false;
+      if (position > 0 && compareKey(this.bytes, previous, start, this.bytes, start, end) >= 0) return false;
+      previous = start;
+      start = end;
     }
     if (this.isCompressed) return this.bytes.length <= this.decodedSize;
     return this.isPlain || (this.isBranch && this.bytes.length === this.decodedSize);

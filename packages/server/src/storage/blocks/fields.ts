@@ -31,12 +31,19 @@ export function setUint48(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 5] = high >>> 8;
 }
 
-/** Compares bytes[start, end) with `key`: negative when they sort before it. */
-export function compareKey(bytes: Uint8Array, start: number, end: number, key: Uint8Array): number {
-  const common = Math.min(end - start, key.length);
+/** Compares bytes[start, end) with key[keyStart, keyEnd): negative when they sort before it. */
+export function compareKey(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  key: Uint8Array,
+  keyStart = 0,
+  keyEnd: number = key.length,
+): number {
+  const common = Math.min(end - start, keyEnd - keyStart);
   for (let i = 0; i < common; i++) {
-    const difference = (bytes[start + i] as number) - (key[i] as number);
+    const difference = (bytes[start + i] as number) - (key[keyStart + i] as number);
     if (difference !== 0) return difference;
   }
-  return end - start - key.length;
+  return end - start - (keyEnd - keyStart);
 }

@@ -5,7 +5,7 @@
 
 import { assert, compareBytes } from "@etcd-ts/api";
 import { TableDigest } from "../checksums/table-digest.js";
-import { assertDescribes, type Block, blockKind, type Codec, type Entry, encodeBlock } from "./block.js";
+import { assertDescribes, Block, blockKind, type Children, type Codec, type Entry, encodeBlock } from "./block.js";
 import { BlockBuffer } from "./block-buffer.js";
 import { encodeReference, type Reference } from "./reference.js";
 import type { Tree } from "./root.js";
@@ -50,6 +50,12 @@ type BlockSize = Pick<Reference, "entries" | "rows" | "bytes">;
 
 type LeafKind = Pick<Block, "isPlain">;
 
+/** The subtrees of one height that have no parent yet. Most are runs of an old branch, which are copied as bytes. */
+interface Level {
+  readonly parts: Children[];
+  count: number;
+}
+
 const pageBytes = 4096;
 /** This covers LMDB's header of a large value, and the header of a leaf with one row. */
 const leafOverheadBytes = 40;
@@ -65,8 +71,8 @@ export class TreeBuilder {
   #rowBytes = 0;
   /** Whether the first of these rows were enough for a compressed leaf, but did not compress. */
   #isIncompressible = false;
-  /** By height: the subtrees that have no parent yet. */
-  readonly #levels: Subtree[][] = [];
+  /** By height. */
+  readonly #levels: Level[] = [];
   /** The key of the row or subtree that was added last. */
   #lastKey: Uint8Array | undefined;
 
@@ -111,10 +117,17 @@ export class TreeBuilder {
   }
 
   addSubtree(subtree: Subtree, height: number): void {
-    this.#advanceTo(subtree.key);
+    this.addChildren(childOf(subtree), height);
+  }
+
+  /** Adds subtrees of that height as they are. The branch's bytes must not change until the tree is finished. */
+  addChildren(children: Children, height: number): void {
+    const { branch, start, end } = children;
+    this.#advanceTo(branch.key(start));
+    if (end - start > 1) this.#advanceTo(branch.key(end - 1));
     this.#endLeaf();
     for (let below = 1; below < height; below++) this.#endBranch(below);
-    this.#push(subtree, height);
+    this.#push(children, height);
   }
 
   /** Whether the unfinished block of that height is less than half full and has room for the entries of `next`. */
@@ -123,7 +136,7 @@ export class TreeBuilder {
     const leafBytes = this.#roomOf(kind);
     if (height > 1) {
       // One more for the blocks that are unfinished below.
-      const count = this.#level(height - 1).length;
+      const { count } = this.#level(height - 1);
       return count > 0 && count * 2 < branchEntries && count + 1 + next.entries <= branchEntries;
     }
     const count = this.#rows.length;
@@ -141,9 +154,9 @@ export class TreeBuilder {
   finish(): Tree | undefined {
     this.#endLeaf();
     for (let height = 1; height < this.#levels.length; height++) {
-      const [first, second] = this.#level(height);
-      const isHighest = this.#levels.slice(height + 1).every((level) => level.length === 0);
-      if (isHighest && second === undefined) return first && { height, top: first.reference };
+      const { parts, count } = this.#level(height);
+      const isHighest = this.#levels.slice(height + 1).every((level) => level.count === 0);
+      if (isHighest && count <= 1) return parts[0] && { height, top: parts[0].branch.reference(parts[0].start) };
       this.#endBranch(height);
     }
     return undefined;
@@ -207,36 +220,51 @@ export class TreeBuilder {
 
   /** Makes a branch of the subtrees of that height. */
   #endBranch(height: number): void {
-    const children = this.#level(height).splice(0);
-    if (children.length === 0) return;
+    const level = this.#level(height);
+    if (level.count === 0) return;
+    const branch = Block.join(level.parts.splice(0), allocate);
+    level.count = 0;
     const digest = new TableDigest();
     let bytes = 0;
-    for (const { reference } of children) {
+    for (let position = 0; position < branch.count; position++) {
+      const reference = branch.reference(position);
       digest.addAll(reference);
       bytes += reference.bytes;
     }
-    const entries = children.map(({ key, reference }) => ({ key, value: encodeReference(reference), checksum: 0 }));
-    this.#push(this.#stored(encodeBlock(blockKind.branch, entries, allocate), digest, bytes), height + 1);
+    this.#push(this.#stored(branch, digest, bytes), height + 1);
   }
 
-  #stored(block: Block, { rows, sum, weighted }: TableDigest, bytes: number): Subtree {
+  #stored(block: Block, { rows, sum, weighted }: TableDigest, bytes: number): Children {
     assert(block.isWellFormed(), "a new block has ascending keys and the size that its header gives");
     const id = this.#store(block.bytes);
     const checksum = block.checksumAs(id, this.#codec) as number;
     const reference = { id, checksum, entries: block.count, rows, bytes, sum, weighted, deleted: [] };
     assertDescribes(reference, block);
-    return { key: block.key(0).slice(), reference };
+    return childOf({ key: block.key(0), reference });
   }
 
-  #push(subtree: Subtree, height: number): void {
-    if (this.#level(height).length >= this.#limits.branchEntries) this.#endBranch(height);
-    this.#level(height).push(subtree);
+  #push({ branch, start, end }: Children, height: number): void {
+    const { branchEntries } = this.#limits;
+    const level = this.#level(height);
+    for (let from = start; from < end; ) {
+      if (level.count >= branchEntries) this.#endBranch(height);
+      const to = Math.min(end, from + branchEntries - level.count);
+      level.parts.push({ branch, start: from, end: to });
+      level.count += to - from;
+      from = to;
+    }
   }
 
-  #level(height: number): Subtree[] {
-    while (this.#levels.length <= height) this.#levels.push([]);
-    return this.#levels[height] as Subtree[];
+  #level(height: number): Level {
+    while (this.#levels.length <= height) this.#levels.push({ parts: [], count: 0 });
+    return this.#levels[height] as Level;
   }
+}
+
+/** A copy of the subtree's key and reference, as the only entry of a branch. */
+function childOf({ key, reference }: Subtree): Children {
+  const entry = { key, value: encodeReference(reference), checksum: 0 };
+  return { branch: encodeBlock(blockKind.branch, [entry], (size) => new Uint8Array(size)), start: 0, end: 1 };
 }
 
 /** Whether the whole pages of a compressed leaf take more than its rows. A larger, uncompressed leaf then wastes less. */

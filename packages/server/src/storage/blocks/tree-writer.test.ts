@@ -24,3 +24,24 @@ test.each([
   await commit(database, deletions(2));
   expect(store.tables[0].size).toBe(0);
 });
+
+test("a small leaf is merged with the next one that is rewritten, however many unchanged leaves lie before it", async () => {
+  const store = new Store();
+  const database = await open(store, blockLimits);
+  const leaves = (...numbers) =>
+    numbers.flatMap((leaf) => Array.from({ length: 128 }, (_, i) => keyOf(128 * leaf + i)));
+  const remove = (keys) =>
+    commit(
+      database,
+      keys.map((key) => [key]),
+    );
+  await commit(
+    database,
+    leaves(0, 1, 2, 3, 4, 5, 6).map((key) => [key, "v"]),
+  );
+  await remove(leaves(4).slice(8));
+  expect(store.tables[0].size).toBe(8);
+  await remove(leaves(5).slice(8));
+  expect(store.tables[0].size).toBe(7);
+  expect(rowsOf(database).length).toBe(5 * 128 + 16);
+});

@@ -154,19 +154,22 @@ class TreeUpdate {
     remove(reference, branch);
     const endOf = (position: number, from: number): number =>
       position + 1 < branch.count ? changes.lowerBound(branch.key(position + 1), from, hi) : hi;
-    let start = lo;
-    let end = endOf(0, lo);
-    for (let position = 0; position < branch.count; position++) {
-      const child = { key: branch.key(position), reference: branch.reference(position) };
-      const nextEnd = endOf(position + 1, end);
+    for (let position = 0, start = lo; position < branch.count; ) {
+      const child = branch.reference(position);
+      const end = endOf(position, start);
       // A small block is merged with a neighbor that is rewritten anyway.
       const isMerged =
-        builder.canAbsorb(child.reference, height - 1, this.#lastLeaf) ||
-        (nextEnd > end && builder.isSmall(child.reference, height - 1, this.#lastLeaf));
-      if (end > start || (isMerged && hasRoom())) this.#update(child, height - 1, start, end);
-      else builder.addSubtree(child, height - 1);
-      start = end;
-      end = nextEnd;
+        builder.canAbsorb(child, height - 1, this.#lastLeaf) ||
+        (builder.isSmall(child, height - 1, this.#lastLeaf) && endOf(position + 1, end) > end);
+      if (end > start || (isMerged && hasRoom())) {
+        this.#update({ key: branch.key(position++), reference: child }, height - 1, start, end);
+        start = end;
+      } else {
+        // No other child is merged before the neighbor of the next one that changes.
+        const next = start < hi ? Math.max(position + 1, branch.childFor(changes.key(start)) - 1) : branch.count;
+        builder.addChildren({ branch, start: position, end: next }, height - 1);
+        position = next;
+      }
     }
   }
 
