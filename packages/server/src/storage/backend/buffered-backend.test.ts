@@ -53,6 +53,22 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 /** Lets settled promises run their reactions. */
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
+test.each([
+  [0, 2],
+  [8, 8],
+  [64, 16],
+])("a database of %i GiB commits before its interval at %i MiB", (gibibytes, expected) => {
+  const database = new FakeDatabase();
+  database.size = () => ({ sizeBytes: gibibytes * 2 ** 30, sizeInUseBytes: gibibytes * 2 ** 30 });
+  const { backend } = start(database);
+  let main = 0;
+  while (!database.hasPendingCommit) {
+    backend.putRecord(++main, 0, false, new Uint8Array(1 << 20));
+    backend.sealEntry(main, 1);
+  }
+  expect(main).toBe(expected);
+});
+
 test("memory that a commit has left is used again, and nothing that is read or written lies in it", async () => {
   const { database, backend } = start();
   const valueBytes = 300_000;

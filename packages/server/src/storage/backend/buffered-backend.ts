@@ -55,8 +55,11 @@ export interface BackendObserver {
 
 const defaults = { commitIntervalMs: 100, commitOperations: 10_000, commitBytes: 16 << 20 } as const;
 
-/** So many buffered bytes start a commit unless one is under way. The buffer then fills further only while the disk is behind. */
-const earlyCommitBytes = 2 << 20;
+/**
+ * So many buffered bytes start a commit unless one is under way. The buffer then fills further only while the disk is behind.
+ * A large database waits for a share of its size instead, because each of its commits costs more.
+ */
+const earlyCommit = { bytesMin: 2 << 20, share: 1 / 1024 };
 
 const tables: ReadonlyMap<string, number> = new Map(tableNames.map((name, number) => [name, number]));
 const keyTable = tableOf("key");
@@ -302,7 +305,8 @@ export class BufferedBackend implements Backend {
     this.#sealedTerm = term;
     this.observer?.sealed(index, term);
     this.#current.seal();
-    if (this.#commitDue || this.#isFull() || this.#current.size >= earlyCommitBytes) this.#startCommit();
+    const earlyBytes = Math.max(earlyCommit.bytesMin, this.#size.sizeInUseBytes * earlyCommit.share);
+    if (this.#commitDue || this.#isFull() || this.#current.size >= earlyBytes) this.#startCommit();
     else if (this.#timer === undefined) this.#startTimer();
   }
 
@@ -462,7 +466,9 @@ export class BufferedBackend implements Backend {
   #committed(index: number, size: Committed, tookMs: number): void {
     const { deletedRecords = 0, size: rowBytes = 0 } = this.#committing ?? {};
     const rewrittenBytes = (size.writtenBytes ?? 0) - rowBytes;
-    this.#deletions.committed(deletedRecords, { tookMs, rewrittenBytes, databaseBytes: size.sizeBytes });
+    const filledShare = Math.max(this.#current.size / this.#bytesMax, this.#current.operations / this.#operationsMax);
+    const databaseBytes = size.sizeBytes;
+    this.#deletions.committed(deletedRecords, { tookMs, rewrittenBytes, databaseBytes, rowBytes, filledShare });
     // Readers must see the commit before the buffer forgets it.
     this.#database.refresh();
     this.#committing?.release();

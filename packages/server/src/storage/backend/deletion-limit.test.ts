@@ -1,7 +1,13 @@
 import { expect, test } from "vitest";
 import { DeletionLimit, deletionsThatFit } from "./deletion-limit.js";
 
-const cost = (tookMs: number, rewrittenBytes = 0, databaseBytes = 0) => ({ tookMs, rewrittenBytes, databaseBytes });
+const cost = (tookMs: number, rewrittenBytes = 0, databaseBytes = 0) => ({
+  tookMs,
+  rewrittenBytes,
+  databaseBytes,
+  rowBytes: 0,
+  filledShare: 1,
+});
 
 function taken(limit: DeletionLimit, puts = 0) {
   return limit.left({ deletedRecords: 0, operations: puts });
@@ -35,6 +41,26 @@ test("deletions stay ahead of the puts on a slow disk", () => {
   const limit = new DeletionLimit(16 << 20);
   limit.committed(500, cost(5000));
   expect(taken(limit, 3000)).toBe(6000);
+});
+
+test.each([
+  [1, 500],
+  [1 / 4, 1000],
+  [1 / 6, 1500],
+  [0, 2000],
+])("a commit may take up to a second while writers do not wait: filled to %f", (filledShare, expected) => {
+  const limit = new DeletionLimit(16 << 20);
+  limit.committed(1000, { ...cost(500), filledShare });
+  expect(taken(limit)).toBe(expected);
+});
+
+test("the puts get ahead of a slow compaction only by a 64th of the database", () => {
+  const limit = new DeletionLimit(16 << 20);
+  const limits = [200, 200, 200, 200, 0, 200].map((deleted) => {
+    limit.committed(deleted, { ...cost(5000, 0, 64e9), rowBytes: 0.4e9 });
+    return taken(limit, 3000);
+  });
+  expect(limits).toEqual([200, 200, 6000, 6000, 200, 200]);
 });
 
 test.each([

@@ -16,7 +16,13 @@ const deletionBytes = rewrittenBytesMax / 32;
 /** In format 1 each deletion can change a page. */
 const pageBytes = 4096;
 const firstLimit = 200;
-const commitMsTarget = 250;
+/**
+ * A commit may take longer as long as the buffer behind it fills only to this share. Each commit of a large file has a
+ * fixed cost, which grows with LMDB's list of free pages.
+ */
+const commitMsTarget = { min: 250, max: 1000, filledShare: 1 / 4 };
+/** The writers may get ahead of a compaction by this share of the database, so that a slow moment does not stop them. */
+const lagShareMax = 1 / 64;
 /**
  * A commit holds the rewritten blocks in memory twice, and malloc keeps much of that afterwards. A large database may
  * rewrite a share of its size instead, because small commits would write its branches again and again.
@@ -30,29 +36,42 @@ interface CommitCost {
   /** What the commit wrote beyond the size of its new rows. It is negative when those compress. */
   readonly rewrittenBytes: number;
   readonly databaseBytes: number;
+  /** The size of the commit's new rows. */
+  readonly rowBytes: number;
+  /** How full the next generation has become meanwhile. Writers wait at 1. */
+  readonly filledShare: number;
 }
 
 export class DeletionLimit {
   readonly #limitMax: number;
   #limit = firstLimit;
+  /** What was written since the last commit without deletions. */
+  #lagBytes = 0;
+  #mustKeepUp = true;
 
   constructor(commitBytes: number) {
     this.#limitMax = commitBytes / deletionBytes;
   }
 
   /**
-   * How many more records the generation may delete. However slow the disk is, a commit may delete twice as many records as
-   * it writes, so that a compaction keeps up.
+   * How many more records the generation may delete. Once a compaction lags, a commit may delete twice as many records as
+   * it writes, however slow that makes it.
    */
   left({ deletedRecords, operations }: Pick<Generation, "deletedRecords" | "operations">): number {
-    const limit = Math.min(this.#limitMax, Math.max(this.#limit, 2 * (operations - deletedRecords)));
+    const keepingUp = this.#mustKeepUp ? 2 * (operations - deletedRecords) : 0;
+    const limit = Math.min(this.#limitMax, Math.max(this.#limit, keepingUp));
     return Math.max(0, Math.ceil(limit) - deletedRecords);
   }
 
-  committed(deletedRecords: number, { tookMs, rewrittenBytes, databaseBytes }: CommitCost): void {
+  committed(deletedRecords: number, cost: CommitCost): void {
+    const { tookMs, rewrittenBytes, databaseBytes, rowBytes, filledShare } = cost;
+    const { min, max } = commitMsTarget;
+    const timeGrowth = Math.max(min / tookMs, Math.min(max / tookMs, commitMsTarget.filledShare / filledShare));
     const bytesTarget = Math.max(rewrittenBytesTargetMin, databaseBytes * rewrittenShareTarget);
-    const growth = Math.min(growthMax, commitMsTarget / tookMs, bytesTarget / Math.max(rewrittenBytes, 0));
+    const growth = Math.min(growthMax, timeGrowth, bytesTarget / Math.max(rewrittenBytes, 0));
     this.#limit = Math.max(firstLimit, deletedRecords * growth);
+    this.#lagBytes = deletedRecords === 0 ? 0 : this.#lagBytes + rowBytes;
+    this.#mustKeepUp = this.#lagBytes >= databaseBytes * lagShareMax;
   }
 }
 
