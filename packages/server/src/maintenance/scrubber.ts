@@ -28,6 +28,8 @@ const stepRowsMax = 250;
 const pauseMs = 20;
 /** A step off the event loop is larger and is followed by a longer pause. */
 const offLoopStepBytes = 4 * stepBytesMax;
+/** A step is slow while the cores or the disk are busy, so the pause is at least so many times as long, up to a limit. */
+const yielding = { factor: 10, pauseMsMax: 1000 };
 const firstPassDelayMs = 60_000;
 /** About 24 days; a longer timer would fire at once. */
 const timerMsMax = 2 ** 31 - 1;
@@ -37,6 +39,7 @@ export class Scrubber {
   #timer: Timer | undefined;
   #isStopped = false;
   #position: ScrubPosition | undefined;
+  #stepBeganMs = 0;
   #table = 0;
   /** The last key that was read in the table. */
   #last: Uint8Array = emptyBytes;
@@ -66,6 +69,7 @@ export class Scrubber {
   }
 
   #step(): void {
+    this.#stepBeganMs = this.#ports.clock.now();
     const scrubbing = this.#ports.database().scrub?.(this.#position, offLoopStepBytes);
     if (scrubbing === undefined) return this.#scanStep();
     scrubbing.then(
@@ -92,8 +96,9 @@ export class Scrubber {
   #stepEnded(bytes: number, { isLast }: { readonly isLast: boolean }): void {
     const { clock, counts } = this.#ports;
     counts.bytes += bytes;
+    const yieldedMs = Math.min(yielding.pauseMsMax, yielding.factor * (clock.now() - this.#stepBeganMs));
     // A row that is larger than a step takes the time of several.
-    if (!isLast) return this.#after(pauseMs * Math.max(1, bytes / stepBytesMax));
+    if (!isLast) return this.#after(Math.max(yieldedMs, pauseMs * Math.max(1, bytes / stepBytesMax)));
     counts.lastCompletedSeconds = Math.floor(clock.wallTime() / 1000);
     this.#awaitNextPass();
   }

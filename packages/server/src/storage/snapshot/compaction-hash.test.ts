@@ -1,9 +1,10 @@
 import { crc32c } from "@etcd-ts/api";
 import { Lessor, MemoryBackend, Mvcc } from "@etcd-ts/store";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { nodeDigest } from "../../platform/encoding/digest.js";
 import { BufferedBackend } from "../backend/buffered-backend.js";
 import { drawFrom, leftOver, open, Store } from "../blocks/testing/block-fixture.js";
+import { TreeReader } from "../blocks/tree-reader.js";
 import { hashCompaction } from "./compaction-hash.js";
 import { Readers } from "./readers.js";
 
@@ -52,7 +53,7 @@ async function twins() {
     while (logged.length === 0 || mvcc.compactionPending) await step();
     return logged.pop();
   };
-  return { store, backend, readers, inline, mvcc, write, compact, step, finish };
+  return { clock, store, backend, readers, inline, mvcc, write, compact, step, finish };
 }
 
 test.each([1, 2, 12])("the hash from two roots is etcd's, with %i keys", async (keys) => {
@@ -91,6 +92,35 @@ test("this compaction and the next remove their history while the hash is under 
   expect(mvcc.hasStableHash(expected.hashRevision)).toBe(false);
   await finish();
   expect(mvcc.compactionHashes()[0]).toEqual(expected);
+});
+
+test.each([
+  [10, [80, 40, 40, 40]],
+  [100_000, [800_000]],
+])("slices of %i ms are followed by pauses, but only for ten minutes", async (sliceMs, expected) => {
+  const { clock, write, compact, finish } = await twins();
+  write([...largeValues, ["d", new Uint8Array(1 << 20)]]);
+  compact();
+  let nowMs = 0;
+  const pauses = [];
+  // The first slice has two scans.
+  const { scan } = TreeReader.prototype;
+  onTestFinished(() => vi.restoreAllMocks());
+  vi.spyOn(TreeReader.prototype, "scan").mockImplementation(function (...args) {
+    nowMs += sliceMs;
+    return scan.apply(this, args);
+  });
+  clock.now = () => nowMs;
+  clock.setTimer = (delayMs, callback) => {
+    if (delayMs % (4 * sliceMs) === 0 && delayMs <= 8 * sliceMs) {
+      pauses.push(delayMs);
+      nowMs += delayMs;
+      queueMicrotask(callback);
+    }
+    return { cancel() {} };
+  };
+  expect(await finish()).toBe("finished compaction hash");
+  expect(pauses).toEqual(expected);
 });
 
 test.each([0, 1, 2, 3])("a hash that is ended after %i steps holds back nothing", async (steps) => {

@@ -5,7 +5,7 @@ import type { DetachedHash, HeldState } from "@etcd-ts/store/internal";
 import { isTombstoneKey, readMain, readSub, revisionKeySize, writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import { type PinnedDatabase, tableNames } from "../../database.js";
 import type { Clock, Logger } from "../../env.js";
-import { deferred, unitSlices, whenDone } from "../../scheduler/slices.js";
+import { deferred, unitSlices } from "../../scheduler/slices.js";
 import type { BufferedBackend } from "../backend/buffered-backend.js";
 import { Pin } from "./pin.js";
 import type { Readers } from "./readers.js";
@@ -19,6 +19,11 @@ export interface CompactionHashParts {
 
 /** The hash is given up if its compaction has not ended when the next hash is due. */
 const compactionMsMax = 3_600_000;
+/**
+ * All members hash at once, and nobody waits for it, so each slice is followed by a pause of so many times its length. The
+ * pauses end after `forMs`, so that they cannot cause a hash to be given up.
+ */
+const yielding = { factor: 4, forMs: compactionMsMax / 6 };
 const keyTable = tableNames.indexOf("key");
 
 /** Never rejects. A hash that is given up is left out of the members' comparison, and a read reports damage by itself. */
@@ -49,12 +54,17 @@ async function readRoots(
     signal.throwIfAborted();
     for (const pin of pins) pin.check();
   };
-  const inSlices = (makeTask: (budget: Budget) => Task<boolean>): Promise<boolean> => {
+  const yieldsUntilMs = clock.now() + yielding.forMs;
+  const inSlices = async (makeTask: (budget: Budget) => Task<boolean>): Promise<boolean> => {
     const slice = unitSlices(makeTask);
-    return whenDone(clock, () => {
+    for (; ; await deferred(clock)) {
       check();
-      return slice();
-    });
+      const beganMs = clock.now();
+      const result = slice();
+      if (result !== undefined) return result;
+      const pauseMs = beganMs < yieldsUntilMs ? yielding.factor * (clock.now() - beganMs) : 0;
+      if (pauseMs > 0) await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve));
+    }
   };
   const holdState = async (): Promise<HeldState> => {
     // A compaction's deletions do not advance the applied index, so waiting for an index would miss them.
