@@ -44,6 +44,22 @@ test("a learner is not asked for its version if a voter responds, because it may
   expect((await joinCluster(env({ m1: all }), configured, options)).self.name).toBe("m3");
 });
 
+test.each([
+  ["has no quorum", async () => ({ status: 500 }), ["m2"]],
+  ["cannot be reached", () => Promise.reject(new Error("connection refused")), ["m2", "m1"]],
+])("a learner is asked about a downgrade only if no voter responds: the voter %s", async (_, voter, expected) => {
+  const { network, logger } = env({ m1: all, m2: all });
+  const asked = [];
+  const post = (request) => {
+    const { hostname, pathname } = new URL(request.url);
+    if (pathname !== "/downgrade/enabled") return network.post(request);
+    asked.push(hostname);
+    return hostname === "m2" ? voter() : network.post(request);
+  };
+  await joinCluster({ network: { post }, logger }, configured, options);
+  expect(asked).toEqual(expected);
+});
+
 test("when none knows it, the reason is what the first one told", async () => {
   const unequal = "member count is unequal";
   await expect(joinCluster(env({ m1: old, m2: old }), configured, options)).rejects.toThrow(unequal);

@@ -171,14 +171,13 @@ async function isCompatible(env: Env, members: readonly Member[]): Promise<boole
   const others = members.toSorted((a, b) => Number(a.isLearner) - Number(b.isLearner));
   const [, minorText = "0"] = serverVersion.split(".");
   // During a downgrade, only members of the target version may join.
-  const urls = others.flatMap(({ peerUrls }) => peerUrls);
-  const isGoingDown = (await askAny(env, urls, "/downgrade/enabled"))?.trim() === "true";
+  const isGoingDown = await isDowngrading(env, others);
   const minor = Number(minorText) + (isGoingDown ? 1 : 0);
   const lowest = isGoingDown ? minor : 0;
   let isKnown = false;
   for (const member of others) {
     if (member.isLearner && isKnown) break;
-    const body = await askAny(env, member.peerUrls, "/version");
+    const { body } = await askAny(env, member.peerUrls, "/version");
     refuseOlderPeer(member, body ?? "");
     const version = /"etcdcluster"\s*:\s*"(\d+)\.(\d+)\./.exec(body ?? "");
     if (version === null) continue;
@@ -193,6 +192,21 @@ async function isCompatible(env: Env, members: readonly Member[]): Promise<boole
   return isKnown;
 }
 
+/**
+ * The response needs a quorum, which a single voter loses when the second is added. Learners are not asked if a voter
+ * has refused, because each would keep the cluster down for the timeout of another read. `members` has the voters first.
+ */
+async function isDowngrading(env: Env, members: readonly Member[]): Promise<boolean> {
+  let hasVoterRefused = false;
+  for (const { isLearner, peerUrls } of members) {
+    if (isLearner && hasVoterRefused) break;
+    const { body, hasResponded } = await askAny(env, peerUrls, "/downgrade/enabled");
+    if (body !== undefined) return body.trim() === "true";
+    hasVoterRefused ||= hasResponded && !isLearner;
+  }
+  return false;
+}
+
 /** `body` is the member's response to `/version`. Throws `BootstrapError`. */
 function refuseOlderPeer({ id }: Member, body: string): void {
   const [, version = ""] = /"etcdserver"\s*:\s*"([^"]{1,32})"/.exec(body) ?? [];
@@ -201,13 +215,19 @@ function refuseOlderPeer({ id }: Member, body: string): void {
   throw new BootstrapError(withAdvice(finding, `start Go etcd in the place of this member; ${upgradeFirst}`));
 }
 
-/** The text of the first response. */
-async function askAny(env: Env, urls: readonly string[], path: string): Promise<string | undefined> {
+/** `body` is the text of the first response with status 200. */
+async function askAny(
+  env: Env,
+  urls: readonly string[],
+  path: string,
+): Promise<{ readonly body?: string | undefined; readonly hasResponded: boolean }> {
+  let hasResponded = false;
   for (const url of urls) {
     const response = await env.network
       .post({ url: `${url}${path}`, method: "GET", headers: {}, timeoutMs, responseBytesMax })
       .catch(() => undefined);
-    if (response?.status === 200) return decodeUtf8(response.body, 0, response.body.length);
+    hasResponded ||= response !== undefined;
+    if (response?.status === 200) return { body: decodeUtf8(response.body, 0, response.body.length), hasResponded };
   }
-  return undefined;
+  return { hasResponded };
 }
