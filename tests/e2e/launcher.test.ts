@@ -81,6 +81,25 @@ test("a bundle starts with the code that was kept of it, and without when that i
   }
 });
 
+test.each([
+  ["etcd", "SIGTERM"],
+  ["etcd", "SIGINT"],
+  ["proxies", "SIGTERM"],
+])("as PID 1, %s ends for a %s that comes before it listens", (bundle, signal) => {
+  // A real PID 1 needs privileges, and would run on. This process would be killed by the signal.
+  const asFirst = join(directory, "as-first.cjs");
+  writeFileSync(asFirst, `globalThis.realPid = process.pid; Object.defineProperty(process, "pid", { value: 1 });`);
+  const statusWith = (rest: string) => {
+    const body = `process.kill(realPid, "${signal}"); setTimeout(() => process.exit(9), 60_000); ${rest}`;
+    file(`server/bundle/${bundle}.cjs`, `(function () {${body}\n})`, 1000);
+    const words = ["--require", asFirst, join(directory, "bin/etcd"), ...(bundle === "proxies" ? ["gateway"] : [])];
+    return spawnSync(process.execPath, words).status;
+  };
+  expect(statusWith("")).toBe(0);
+  // A program that listens by the time of the delivery stops in its own way.
+  expect(statusWith(`process.on("${signal}", () => process.exit(7));`)).toBe(7);
+});
+
 test("the launcher changes neither the priority nor a V8 flag", () => {
   const report = `require("node:os").getPriority() + " " + require("node:v8").cachedDataVersionTag()`;
   file("server/bundle/etcd.cjs", `(function (exports, require) {process.stdout.write(${report})\n})`, 1000);
