@@ -96,6 +96,16 @@ test.each([
   expect([results.includes("--cacert"), results.includes("--restore-from")]).toEqual([isOnly, !isOnly]);
 });
 
+test.each(["socket hang up", "read ECONNRESET", "Parse Error: Expected HTTP/", "HTTP status 400"])(
+  "an endpoint that fails with %j may need TLS, so nothing destructive is advised",
+  (error) => {
+    const given = [error, "connection refused"].map((each) => ({ endpoint: "a", error: each }));
+    const results = resultsFor([], given);
+    expect(results).toMatch(/may need TLS.*--cacert.*--cert.*--key/);
+    expect(results).not.toMatch(/restore|salvage/);
+  },
+);
+
 test("members that wait on an old log are told to move it", () => {
   const error = `${waitingToJoin} (its --wal-dir has an old log, so it does not restore)`;
   const results = resultsFor(

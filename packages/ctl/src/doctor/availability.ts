@@ -22,7 +22,7 @@ import {
   viewsIn,
   waitingToJoin,
 } from "@etcd-ts/api/internal";
-import { hasTimedOut } from "./endpoint-probe.js";
+import { hasTimedOut, mayNeedTls } from "./endpoint-probe.js";
 import { type CheckResult, result } from "./result.js";
 import { checkAllDamaged, salvageSteps } from "./salvage.js";
 import type { Survey } from "./survey.js";
@@ -111,6 +111,11 @@ function noMember(survey: Survey, context: RemedyContext): CheckResult {
   if (given.some(({ error = "" }) => /x509: |alert (unknown ca|[a-z ]*certificate)/.test(error))) {
     const text =
       "An endpoint accepts connections, but a certificate is refused. Check --cacert, --cert and --key, the names in --endpoints, and whether a certificate has expired (docs/incidents/connections.md).";
+    return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, { text, commands: [] });
+  }
+  if (given.some(mayNeedTls)) {
+    const text =
+      "An endpoint accepts connections, but refuses the request, so the port may need TLS. Give https:// URLs as --endpoints and the authority as --cacert, and add --cert and --key if the port asks for a client certificate (docs/incidents/connections.md). If that does not help, read the member's log.";
     return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, { text, commands: [] });
   }
   const text =

@@ -53,10 +53,16 @@ const unreachableCodes = ["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH", "ENOTFO
 const reasonLengthMax = 1000;
 
 const noResponse = "no response within";
+const badRequest = "HTTP status 400";
 
 /** Whether the probe ended at `--command-timeout`, over HTTP or over gRPC. */
 export function hasTimedOut({ error = "" }: EndpointProbe): boolean {
   return error.startsWith(noResponse) || error === "context deadline exceeded";
+}
+
+/** A TLS port that gets plain HTTP closes the connection, sends an alert, or responds with status 400. */
+export function mayNeedTls({ error = "" }: EndpointProbe): boolean {
+  return error === badRequest || /socket hang up|ECONNRESET|Parse Error/.test(error);
 }
 
 /** Never rejects. */
@@ -97,6 +103,7 @@ async function probeHttp(endpoint: string, connected: Connected): Promise<Parts>
   const variables = await get("/debug/vars");
   if (variables === undefined) {
     const { status, text: members } = await getResponse(new URL("/members", base), options);
+    if (status === 400) return { error: badRequest };
     if (status === 503 && [waitingToJoin, heldAtStart].some((text) => members.startsWith(text))) {
       return { isPeerPort: true, error: members.slice(0, reasonLengthMax).trim() };
     }
