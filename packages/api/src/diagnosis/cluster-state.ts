@@ -85,6 +85,8 @@ export interface BackupView {
   readonly lagSeconds: number;
   /** The last scheduled backup failed, or the latest state is not known to be restorable from the continuous one. */
   readonly isFailing: boolean;
+  /** Of the last failure, until the next success; such as `ECONNREFUSED` or `AccessDenied`. Not every failure has one. */
+  readonly errorCode?: string | undefined;
   /** Why a restore would not take the member's history, although its files are intact. */
   readonly obstacle?:
     | {

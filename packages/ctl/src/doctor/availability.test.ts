@@ -125,3 +125,9 @@ test.each(["continuous", "scheduled"])("a failing %s backup has the step that fo
   const backup = { kind, isFailing: true, lagSeconds: 2 };
   expect(resultsFor([{ ...probe, view: { ...probe.view, backup } }])).toContain("--new-history");
 });
+
+test.each(["continuous", "scheduled"])("a failing %s backup is reported with its cause", (kind) => {
+  const probe = running("1", "1", [], 1);
+  probe.view.backup = { kind, isFailing: true, lagSeconds: 2, errorCode: "NoSuchBucket" };
+  expect(resultsFor([probe])).toContain("The error was: NoSuchBucket.");
+});

@@ -56,8 +56,7 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
   const context = { ...shared, words };
   const findings = findingsIn(state, undefined);
   const results = findings.map((finding, index) => {
-    const member = "member" in finding ? finding.member : undefined;
-    const error = finding.kind === "copyHeld" ? undefined : member?.probe.error;
+    const error = errorOf(finding);
     // The other remedies need a member with intact data.
     const steps = allDamaged === undefined && hasRemedy(findings, index) ? remedyFor(finding, context) : [];
     if (finding.kind === "waiting") {
@@ -79,6 +78,13 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
     ...checkEndpoints(survey),
     ...checkSize(context),
   ];
+}
+
+function errorOf(finding: Finding): string | undefined {
+  if (!("member" in finding) || finding.kind === "copyHeld") return undefined;
+  const probe = finding.member?.probe;
+  const isOfBackup = finding.kind === "backupLagging" || finding.kind === "backupFailing";
+  return isOfBackup ? probe?.view?.backup?.errorCode : probe?.error;
 }
 
 /** Clients can use the other members while one is isolated. A leader without the backup ships nothing, and reports no lag. */

@@ -177,3 +177,11 @@ test.each([
     expected,
   );
 });
+
+test("a backup that has only begun to lag is reported with its cause", () => {
+  const members = [member("m1")];
+  members[0].probe.view.backup = { kind: "continuous", errorCode: "ECONNREFUSED" };
+  const measured = [{ member: members[0], metrics: "etcd_ts_backup_lag_seconds 20\n", arguments: [] }];
+  const results = checkMetrics(measured, { state: { members, alarms: [] }, words: diagnosisWords }, now * 1000);
+  expect(results.find(({ check }) => check === "backup").message).toMatch(/behind. The error was: ECONNREFUSED.$/);
+});

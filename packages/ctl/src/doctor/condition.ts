@@ -173,7 +173,9 @@ function checkBackup(
   const lag = highest("etcd_ts_backup_lag_seconds");
   if (lag > backupLagSeconds.warning) {
     const severity = lag > backupLagSeconds.critical ? "critical" : "warning";
-    return [result("backup", severity, `The continuous backup is ${wholeSeconds(lag * 1000)} behind.`, step)];
+    const [code] = writers.flatMap(({ member }) => member.probe.view?.backup?.errorCode ?? []);
+    const cause = code === undefined ? "" : ` The error was: ${code}.`;
+    return [result("backup", severity, `The continuous backup is ${wholeSeconds(lag * 1000)} behind.${cause}`, step)];
   }
   const lastMs = highest("etcd_ts_backup_last_success_timestamp_seconds") * 1000;
   if (lastMs === 0 && hasFailed) {

@@ -20,10 +20,11 @@ function started(...outcomes) {
     },
   };
   const { backup } = new MemberMetrics({ extensive: false });
+  const metrics = { backup };
   const lines = [];
   const schedule = new BackupSchedule({
     clock,
-    metrics: { backup },
+    metrics,
     logger: { log: (level, message) => lines.push(`${level}: ${message}`) },
     intervalMs: 2 * hour,
     take: () => outcomes.shift()(),
@@ -38,7 +39,7 @@ function started(...outcomes) {
     timers.delete(timer);
     timer.callback();
   };
-  return { schedule, backup, lines, delays, fire };
+  return { schedule, backup, metrics, lines, delays, fire };
 }
 
 test("a backup that fails is counted and tried again soon, one that succeeds followed after the interval", async () => {
@@ -82,4 +83,16 @@ test("a backup that hangs in the file system is counted each hour", async () => 
     fire();
     expect(backup.failures).toBe(failures);
   }
+});
+
+test("the report has the code of a failure until a backup succeeds", async () => {
+  const { metrics, delays, fire } = started(
+    () => Promise.reject(Object.assign(new Error("disk full"), { code: "ENOSPC" })),
+    () => Promise.resolve(report),
+  );
+  await delays();
+  expect(metrics.backupState.errorCode).toBe("ENOSPC");
+  fire();
+  await delays();
+  expect(metrics.backupState.errorCode).toBeUndefined();
 });

@@ -7,6 +7,7 @@ import type { BackupView } from "@etcd-ts/api/internal";
 import type { BackupReport, TakenBackup } from "@etcd-ts/backup";
 import type { Clock, Logger, Timer } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
+import { backupErrorCode } from "./backup-error-code.js";
 
 type ScheduledReport = BackupReport & Partial<TakenBackup>;
 
@@ -27,6 +28,7 @@ export class BackupSchedule {
   readonly #stopping = new AbortController();
   #timer: Timer | undefined;
   #hasFailed = false;
+  #errorCode: string | undefined;
   #doubt: { readonly obstacle: BackupView["obstacle"] } | undefined;
   #running: Promise<void> = Promise.resolve();
 
@@ -61,6 +63,7 @@ export class BackupSchedule {
     this.#ports.metrics.backupState = {
       kind: "scheduled",
       isFailing: hasFailed || this.#doubt !== undefined,
+      errorCode: hasFailed ? this.#errorCode : undefined,
       ...this.#doubt,
     };
   }
@@ -80,7 +83,7 @@ export class BackupSchedule {
       // A `CopyError`: the backup is in the directory, but not yet everywhere that it should be.
       const { backup } = error as { readonly backup?: ScheduledReport };
       if (backup !== undefined) this.#record(backup, startedAt);
-      this.#fail(error instanceof Error ? error.message : String(error));
+      this.#fail(error);
     } finally {
       this.#timer?.cancel();
     }
@@ -116,7 +119,9 @@ export class BackupSchedule {
     });
   }
 
-  #fail(error: string): void {
+  #fail(cause: unknown): void {
+    const error = cause instanceof Error ? cause.message : String(cause);
+    this.#errorCode = backupErrorCode(cause);
     this.#ports.metrics.backup.failures++;
     this.#report(true);
     this.#ports.logger.log("error", "failed to take a backup", { error });

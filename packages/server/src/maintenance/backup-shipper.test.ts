@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { MemberMetrics } from "../metrics/member-metrics.js";
 import { FakeClock } from "../peers/testing/fake-clock.js";
 import { FakeLogger } from "../peers/testing/fake-network.js";
@@ -34,4 +34,28 @@ test("a member stops although its last shipment and the closing of the store fai
   shipper.start();
   await shipper.stop();
   expect([metrics.backup.failures, member.logger.at("error")]).toEqual([2, ["failed to take a backup: EIO"]]);
+});
+
+const wrapped = (fields) => new Error("cannot list s3://secret", { cause: Object.assign(new Error("secret"), fields) });
+
+test.each([
+  [Object.assign(new Error("ENOSPC: /secret"), { code: "ENOSPC" }), "ENOSPC"],
+  [wrapped({ code: "ECONNREFUSED" }), "ECONNREFUSED"],
+  [wrapped({ name: "InvalidAccessKeyId" }), "InvalidAccessKeyId"],
+  [wrapped({ name: "BackupError", message: "no response within 40 s" }), "ETIMEDOUT"],
+  [wrapped({ name: "key AKIA0123 is unknown" }), undefined],
+  [wrapped({}), undefined],
+  ["secret", undefined],
+])("the report has only the code of a failure, until the backup has caught up: %s", (error, errorCode) => {
+  const metrics = new MemberMetrics({ extensive: false });
+  const member = { clock: new FakeClock(), logger: new FakeLogger(), metrics, isLeader: true, onLeaderChange() {} };
+  const create = vi.fn(() => ({ start() {} }));
+  new BackupShipper({ member, create }).start();
+  const [[listener]] = create.mock.calls;
+  listener.failed(error);
+  listener.doubted("cannot list s3://secret");
+  expect(metrics.backupState).toEqual({ kind: "continuous", isFailing: true, errorCode });
+  listener.doubted(undefined);
+  listener.caughtUp(1000, 7);
+  expect(metrics.backupState).toEqual({ kind: "continuous", isFailing: false });
 });

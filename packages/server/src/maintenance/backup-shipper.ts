@@ -4,6 +4,7 @@ import type { BackupView } from "@etcd-ts/api/internal";
 import type { ContinuousBackup, ContinuousListener } from "@etcd-ts/backup";
 import type { Clock, Logger, Timer } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
+import { backupErrorCode } from "./backup-error-code.js";
 
 export interface ShipperPorts {
   readonly member: {
@@ -42,6 +43,7 @@ export class BackupShipper {
   #behindSince: number | undefined;
   #isInDoubt = false;
   #obstacle: BackupView["obstacle"];
+  #errorCode: string | undefined;
   #failureLoggedAt = Number.NEGATIVE_INFINITY;
 
   constructor(ports: ShipperPorts) {
@@ -81,8 +83,14 @@ export class BackupShipper {
     metrics.backup.lagSeconds = Math.max(0, now - (this.#behindSince ?? now)) / 1000;
     this.#isInDoubt &&= shouldShip;
     if (!this.#isInDoubt) this.#obstacle = undefined;
-    const { settings } = this.#ports;
-    metrics.backupState = { kind: "continuous", isFailing: this.#isInDoubt, obstacle: this.#obstacle, settings };
+    if (!shouldShip) this.#errorCode = undefined;
+    metrics.backupState = {
+      kind: "continuous",
+      isFailing: this.#isInDoubt,
+      errorCode: this.#errorCode,
+      obstacle: this.#obstacle,
+      settings: this.#ports.settings,
+    };
     if (this.#switching !== undefined || shouldShip === (this.#backup !== undefined)) return;
     if (this.#backup === undefined) {
       this.#backup = this.#ports.create(this.#listener());
@@ -112,6 +120,7 @@ export class BackupShipper {
         if (this.#behindSince !== undefined) this.#behindSince = clock.now() - ageMs;
         metrics.backup.lastSuccessSeconds = Math.floor(timeMs / 1000);
         metrics.backup.revision = revision;
+        if (!this.#isInDoubt) this.#errorCode = undefined;
         this.#update();
       },
       stored: ({ path, last: revision, sizeBytes: size }, reason) => {
@@ -140,6 +149,7 @@ export class BackupShipper {
   #fail(error: unknown): void {
     const { clock, logger, metrics } = this.#ports.member;
     metrics.backup.failures++;
+    this.#errorCode = backupErrorCode(error);
     if (clock.now() - this.#failureLoggedAt < failureLogIntervalMs) return;
     this.#failureLoggedAt = clock.now();
     logger.log("error", "failed to take a backup", { error: error instanceof Error ? error.message : String(error) });
