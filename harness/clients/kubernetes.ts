@@ -15,8 +15,8 @@ import { linesOf } from "./libraries.js";
 import type { ClientProgram, Secured } from "./secured.js";
 
 export const kubernetesVersion = "1.34.3";
-const prefix = join(foreignPrograms, `kubernetes-${kubernetesVersion}`);
-export const kubernetesProgram = (name: string): string => join(prefix, "bin", name);
+const prefixOf = (version: string): string => join(foreignPrograms, `kubernetes-${version}`);
+export const kubernetesProgram = (name: string): string => join(prefixOf(kubernetesVersion), "bin", name);
 const program = kubernetesProgram("kube-apiserver");
 const token = "administrator";
 const readyTimeoutMs = 300_000;
@@ -31,18 +31,7 @@ export const kubeApiserver: ClientProgram = {
   name: "kube-apiserver",
   logsInByCertificate: true,
   async prepare() {
-    if (existsSync(program)) return;
-    await linesOf([
-      "micromamba",
-      "create",
-      "-y",
-      "-q",
-      "-p",
-      prefix,
-      "-c",
-      "conda-forge",
-      `kubernetes-server=${kubernetesVersion}`,
-    ]);
+    await installControlPlane(kubernetesVersion);
   },
   use: (member) =>
     withApiServer(member, async ({ call }) => {
@@ -50,6 +39,16 @@ export const kubeApiserver: ClientProgram = {
       return ["readiness", "create", "paginated list", "update with a conflict", "delete", "watch"];
     }),
 };
+
+/** Installs the programs unless they are there, and returns their directory. */
+export async function installControlPlane(version: string): Promise<string> {
+  const prefix = prefixOf(version);
+  const spec = `kubernetes-server=${version}`;
+  if (!existsSync(join(prefix, "bin/kube-apiserver"))) {
+    await linesOf(["micromamba", "create", "-y", "-q", "-p", prefix, "-c", "conda-forge", spec]);
+  }
+  return join(prefix, "bin");
+}
 
 export interface ApiServer {
   /** A PATCH is a server-side apply. */

@@ -3,8 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, statSync } from "node:fs";
 import { basename, join, relative } from "node:path";
-import { kubernetesVersion } from "../../clients/kubernetes.js";
-import { linesOf } from "../../clients/libraries.js";
+import { installControlPlane, kubernetesVersion } from "../../clients/kubernetes.js";
 import { foreignPrograms, repository } from "../../repository.js";
 import { buildImage } from "../node/image.js";
 import { prepareKubelet } from "../node/node.js";
@@ -36,21 +35,8 @@ export async function prepareImages(): Promise<void> {
   await prepareKubelet();
   mkdirSync(directory, { recursive: true });
   for (const version of [firstVersion, kubernetesVersion]) {
-    const prefix = join(foreignPrograms, `kubernetes-${version}`);
-    if (!existsSync(join(prefix, "bin/kube-apiserver"))) {
-      await linesOf([
-        "micromamba",
-        "create",
-        "-y",
-        "-q",
-        "-p",
-        prefix,
-        "-c",
-        "conda-forge",
-        `kubernetes-server=${version}`,
-      ]);
-    }
-    for (const name of components) buildWith(componentImage(name, version), { [name]: join(prefix, "bin", name) });
+    const programs = await installControlPlane(version);
+    for (const name of components) buildWith(componentImage(name, version), { [name]: join(programs, name) });
   }
   buildWith(goImage, { etcd: join(foreignPrograms, "etcd-3.6") });
   if (existsSync(archiveOf(pauseImage))) return;
