@@ -52,6 +52,7 @@
  *                     with the data pods or random. Its steps are also the rows rolling, kill, replace, defragment, snapshot,
  *                     list-all and list-cold
  *   --size GB         of keys and values (1, or as given above)
+ *   --repeats N       how often each step of `cluster` is taken on the same cluster (1); times are medians, and failures sums
  *   --history         half of that size is history
  *   --seconds N       a tenth of the time under load
  */
@@ -126,6 +127,7 @@ const { values } = parseArgs({
     "no-peer": { type: "boolean", default: false },
     size: { type: "string" },
     "warm-minutes": { type: "string", default: "5" },
+    repeats: { type: "string", default: "1" },
     history: { type: "boolean", default: false },
     alone: { type: "boolean", default: false },
     "no-ceiling": { type: "boolean", default: false },
@@ -171,7 +173,7 @@ const large = options.only.filter(isLarge);
 if (large.length > 0) {
   const gigabytes = values.size === undefined ? undefined : Number(values.size);
   const size = { gigabytes, history: values.history, loadSeconds: options.seconds * 10 };
-  lines.push(...(await measureLarge({ ...options, ...size, only: large })));
+  lines.push(...(await measureLarge({ ...options, ...size, repeats: Number(values.repeats), only: large })));
 }
 await measureRealValues(options, isWanted, add);
 await measureOrdinary({ ...options, warmMinutes: Number(values["warm-minutes"]) }, isWanted, add);

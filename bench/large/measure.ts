@@ -3,7 +3,7 @@
 import { statfsSync } from "node:fs";
 import { buildGoProgram } from "../go-program.js";
 import { type Commands, columnsOf, inTurns, mapServers, type PerServer, printFigure } from "../servers.js";
-import type { Line } from "../table.js";
+import { type Line, median } from "../table.js";
 import { type Dataset, largeValues, pods, randomValues } from "./driver.js";
 import { clusterOperations, clusterRows } from "./operations.js";
 import { coldCluster, coldLargeValues, smallValueReads } from "./reads.js";
@@ -17,6 +17,7 @@ export interface LargeOptions {
   readonly gigabytes: number | undefined;
   readonly history: boolean;
   readonly loadSeconds: number;
+  readonly repeats: number;
   readonly directory: string;
 }
 
@@ -49,7 +50,8 @@ export function isLarge(only: string): boolean {
 }
 
 export async function measureLarge(options: LargeOptions): Promise<readonly Line[]> {
-  const { gigabytes, servers, directory, loadSeconds } = options;
+  const { gigabytes, servers, directory, loadSeconds, repeats } = options;
+  if (!(repeats >= 1)) throw new Error("--repeats must be 1 or more");
   if (gigabytes !== undefined && !(gigabytes > 0)) throw new Error("--size must be a number of gigabytes above 0");
   const bytesOf = ({ bytes = 1e9 }: Scenario): number => (gigabytes === undefined ? bytes : gigabytes * 1e9);
   const selected = select(options.only);
@@ -66,14 +68,15 @@ export async function measureLarge(options: LargeOptions): Promise<readonly Line
         printFigure(name, figure);
       };
       const server = { name, command, flags, directory, readyTimeoutMs };
-      const run = { server, bytes, versions: options.history ? 2 : 1, loadSeconds, wants, report };
+      const run = { server, bytes, versions: options.history ? 2 : 1, loadSeconds, repeats, wants, report };
       // What was measured until then is kept: at these sizes a server may well fail.
       await scenario.measure(run).catch((error: unknown) => {
         console.error(`${name} did not finish: ${String(error)}`);
         process.exitCode = 1;
       });
     });
-    lines.push(...figures.ours.map((figure) => lineOf(figure, figures)));
+    const distinct = new Map(figures.ours.map((figure) => [figure.name, figure]));
+    lines.push(...[...distinct.values()].map((figure) => lineOf(figure, figures)));
   }
   return lines;
 }
@@ -126,11 +129,14 @@ function checkFreeDisk(
     throw new Error(`${directory} has ${free.toFixed(1)} GB free; these rows need ${needed.toFixed(1)}`);
 }
 
-/** A row with a limit of its own shows the ratio to that limit, and one with a limit of 0 its count. */
-function lineOf({ name, unit, value, ratioMax, valueMax }: Figure, all: PerServer<readonly Figure[]>): Line {
-  const values = mapServers(all, (figures) => ({
-    value: figures.find((figure) => figure.name === name)?.value ?? Number.NaN,
-  }));
+/** A row with a limit of its own shows the ratio to that limit, and one with a limit of 0 its count in all repeats. */
+function lineOf({ name, unit, ratioMax, valueMax }: Figure, all: PerServer<readonly Figure[]>): Line {
+  const values = mapServers(all, (figures) => {
+    const repeated = figures.flatMap((figure) => (figure.name === name ? [figure.value] : []));
+    if (repeated.length === 0) return { value: Number.NaN };
+    return { value: valueMax === 0 ? repeated.reduce((sum, count) => sum + count) : median(repeated) };
+  });
+  const { value } = values.ours;
   const line = { name, unit, ...columnsOf(values), lessIsBetter: true };
   if (valueMax === undefined) return ratioMax === undefined ? line : { ...line, target: ratioMax };
   const limited = { ...line, name: `${name} (at most ${valueMax})` };

@@ -39,7 +39,8 @@ const marginMs = 2000;
 
 export function clusterOperations(data: Dataset, run: Run): Promise<void> {
   return withTrio(run, data, countOf(run, data), async (trio) => {
-    for (const { name, step } of steps.filter(({ row }) => run.wants("cluster") || run.wants(row))) {
+    const wanted = steps.filter(({ row }) => run.wants("cluster") || run.wants(row));
+    for (const { name, step } of wanted.flatMap((each) => Array.from({ length: run.repeats }, () => each))) {
       await trio.findLeader();
       for (const follower of trio.followers) await trio.caughtUp(follower);
       await underLoad(step, {

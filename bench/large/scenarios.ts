@@ -40,6 +40,8 @@ export interface Run {
   /** 2: half of the bytes are history. */
   readonly versions: number;
   readonly loadSeconds: number;
+  /** How often each step of the row `cluster` is taken. */
+  readonly repeats: number;
   wants(row: string): boolean;
   report(figure: Figure): void;
 }
@@ -226,7 +228,8 @@ export async function withTrio(
 
 /** Returns what the new member is started with. */
 export async function addMember(trio: Trio, server: MemberOptions): Promise<MemberOptions> {
-  const joining = { name: `${server.name}-new`, peerPort: await freePort() };
+  const peerPort = await freePort();
+  const joining = { name: `${server.name}-new-${peerPort}`, peerPort };
   const url = ({ peerPort }: { readonly peerPort: number }): string => `http://127.0.0.1:${peerPort}`;
   // A cluster takes a member only when all have been connected for five seconds.
   for (let attempt = 0; attempt < 30; attempt++, await delay(1000)) {
