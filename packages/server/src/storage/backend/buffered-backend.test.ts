@@ -69,6 +69,20 @@ test.each([
   expect(main).toBe(expected);
 });
 
+test("a commit within an entry does not start a compaction's limit over", async () => {
+  const { database, backend } = start();
+  for (let main = 1; main <= 200; main++) backend.deleteRecord(main, 0, false);
+  backend.sealEntry(1, 1);
+  for (const index of [2, 3]) {
+    backend.requestCommit();
+    database.settle();
+    await turn();
+    backend.sealEntry(index, 1);
+    backend.putRecord(200 + index, 0, false, bytes("v"));
+  }
+  expect(backend.deletionsAllowed()).toBe(800);
+});
+
 test("memory that a commit has left is used again, and nothing that is read or written lies in it", async () => {
   const { database, backend } = start();
   const valueBytes = 300_000;

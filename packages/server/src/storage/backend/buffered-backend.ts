@@ -464,11 +464,8 @@ export class BufferedBackend implements Backend {
   }
 
   #committed(index: number, size: Committed, tookMs: number): void {
-    const { deletedRecords = 0, size: rowBytes = 0 } = this.#committing ?? {};
-    const rewrittenBytes = (size.writtenBytes ?? 0) - rowBytes;
-    const filledShare = Math.max(this.#current.size / this.#bytesMax, this.#current.operations / this.#operationsMax);
-    const databaseBytes = size.sizeBytes;
-    this.#deletions.committed(deletedRecords, { tookMs, rewrittenBytes, databaseBytes, rowBytes, filledShare });
+    // A commit that began within an entry leaves its generation to the next one, which counts it.
+    if (this.#committing !== undefined) this.#countCost(this.#committing, size, tookMs);
     // Readers must see the commit before the buffer forgets it.
     this.#database.refresh();
     this.#committing?.release();
@@ -482,6 +479,18 @@ export class BufferedBackend implements Backend {
     for (const callback of this.#afterCommit.splice(0)) callback();
     if (this.#commitDue || this.#waiters.length > 0 || this.#isFull()) this.#startCommit();
     if (!this.isCongested) for (const resolve of this.#reliefWaiters.splice(0)) resolve();
+  }
+
+  #countCost({ deletedRecords, size: rowBytes }: Generation, committed: Committed, tookMs: number): void {
+    this.#deletions.committed(deletedRecords, {
+      tookMs,
+      rewrittenBytes: (committed.writtenBytes ?? 0) - rowBytes,
+      databaseBytes: committed.sizeBytes,
+      dataBytes: committed.sizeInUseBytes,
+      rowBytes,
+      filledShare: Math.max(this.#current.size / this.#bytesMax, this.#current.operations / this.#operationsMax),
+      isAwaited: this.#waiters.length > 0,
+    });
   }
 
   #failed(error: Error): void {

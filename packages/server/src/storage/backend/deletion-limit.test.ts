@@ -5,8 +5,10 @@ const cost = (tookMs: number, rewrittenBytes = 0, databaseBytes = 0) => ({
   tookMs,
   rewrittenBytes,
   databaseBytes,
+  dataBytes: databaseBytes,
   rowBytes: 0,
   filledShare: 1,
+  isAwaited: false,
 });
 
 function taken(limit: DeletionLimit, puts = 0) {
@@ -56,11 +58,22 @@ test.each([
 
 test("the puts get ahead of a slow compaction only by a 64th of the database", () => {
   const limit = new DeletionLimit(16 << 20);
-  const limits = [200, 200, 200, 200, 0, 200].map((deleted) => {
-    limit.committed(deleted, { ...cost(5000, 0, 64e9), rowBytes: 0.4e9 });
+  const slow = { ...cost(5000, 0, 64e9), rowBytes: 0.4e9 };
+  // The compaction goes on during a commit that has none of its deletions.
+  const limits = [200, 0, 200, 0].map((deleted) => {
+    limit.committed(deleted, slow);
     return taken(limit, 3000);
   });
-  expect(limits).toEqual([200, 200, 6000, 6000, 200, 200]);
+  expect(limits).toEqual([200, 200, 6000, 6000]);
+  limit.committed(200, slow);
+  limit.committed(0, slow);
+  expect(taken(limit, 3000)).toBe(200);
+});
+
+test("while somebody waits for commits, they stay short and the compaction keeps up", () => {
+  const limit = new DeletionLimit(16 << 20);
+  limit.committed(1000, { ...cost(500, 0, 64e9), filledShare: 0, isAwaited: true });
+  expect([taken(limit), taken(limit, 3000)]).toEqual([500, 6000]);
 });
 
 test.each([

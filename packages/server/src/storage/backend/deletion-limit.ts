@@ -21,7 +21,7 @@ const firstLimit = 200;
  * fixed cost, which grows with LMDB's list of free pages.
  */
 const commitMsTarget = { min: 250, max: 1000, filledShare: 1 / 4 };
-/** The writers may get ahead of a compaction by this share of the database, so that a slow moment does not stop them. */
+/** The writers may get ahead of a compaction by this share of the data, so that a slow moment does not stop them. */
 const lagShareMax = 1 / 64;
 /**
  * A commit holds the rewritten blocks in memory twice, and malloc keeps much of that afterwards. A large database may
@@ -36,17 +36,21 @@ interface CommitCost {
   /** What the commit wrote beyond the size of its new rows. It is negative when those compress. */
   readonly rewrittenBytes: number;
   readonly databaseBytes: number;
-  /** The size of the commit's new rows. */
+  /** The size of all rows, and of those that the commit has added. */
+  readonly dataBytes: number;
   readonly rowBytes: number;
   /** How full the next generation has become meanwhile. Writers wait at 1. */
   readonly filledShare: number;
+  /** Whether anybody waits for a commit, as writers do near the quota or on a small disk. */
+  readonly isAwaited: boolean;
 }
 
 export class DeletionLimit {
   readonly #limitMax: number;
   #limit = firstLimit;
-  /** What was written since the last commit without deletions. */
+  /** What was written since the last commit during which no compaction ran. */
   #lagBytes = 0;
+  #wasAsked = false;
   #mustKeepUp = true;
 
   constructor(commitBytes: number) {
@@ -58,20 +62,23 @@ export class DeletionLimit {
    * it writes, however slow that makes it.
    */
   left({ deletedRecords, operations }: Pick<Generation, "deletedRecords" | "operations">): number {
+    this.#wasAsked = true;
     const keepingUp = this.#mustKeepUp ? 2 * (operations - deletedRecords) : 0;
     const limit = Math.min(this.#limitMax, Math.max(this.#limit, keepingUp));
     return Math.max(0, Math.ceil(limit) - deletedRecords);
   }
 
   committed(deletedRecords: number, cost: CommitCost): void {
-    const { tookMs, rewrittenBytes, databaseBytes, rowBytes, filledShare } = cost;
+    const { tookMs, rewrittenBytes, databaseBytes, dataBytes, rowBytes, isAwaited } = cost;
+    const filledShare = isAwaited ? 1 : cost.filledShare;
     const { min, max } = commitMsTarget;
     const timeGrowth = Math.max(min / tookMs, Math.min(max / tookMs, commitMsTarget.filledShare / filledShare));
     const bytesTarget = Math.max(rewrittenBytesTargetMin, databaseBytes * rewrittenShareTarget);
     const growth = Math.min(growthMax, timeGrowth, bytesTarget / Math.max(rewrittenBytes, 0));
     this.#limit = Math.max(firstLimit, deletedRecords * growth);
-    this.#lagBytes = deletedRecords === 0 ? 0 : this.#lagBytes + rowBytes;
-    this.#mustKeepUp = this.#lagBytes >= databaseBytes * lagShareMax;
+    this.#lagBytes = deletedRecords > 0 || this.#wasAsked ? this.#lagBytes + rowBytes : 0;
+    this.#wasAsked = false;
+    this.#mustKeepUp = isAwaited || this.#lagBytes >= dataBytes * lagShareMax;
   }
 }
 

@@ -11,7 +11,7 @@ import { Readers } from "./readers.js";
 const mvccOver = (backend) => new Mvcc({ backend, leases: new Lessor(backend, { ttlSecondsMin: 2 }), crc32c });
 
 /** Two stores that get the same writes. `inline` hashes before it deletes, as etcd does. */
-async function twins() {
+async function twins(fileSpace = undefined) {
   const slices = [];
   const logged = [];
   const clock = { now: () => 0, setTimer: () => ({ cancel() {} }), defer: (work) => slices.push(work) };
@@ -23,7 +23,7 @@ async function twins() {
     onFailure: expect.unreachable,
   });
   const [inline, mvcc] = [mvccOver(new MemoryBackend()), mvccOver(backend)];
-  const readers = new Readers({ clock });
+  const readers = new Readers({ clock, fileSpace });
   const logger = { log: (_level, message) => logged.push(message) };
   mvcc.hashRunner = { wantsHash: () => true, run: (hash) => hashCompaction({ clock, logger, readers, backend }, hash) };
   let index = 0;
@@ -95,33 +95,37 @@ test("this compaction and the next remove their history while the hash is under 
 });
 
 test.each([
-  [10, [80, 40, 40, 40]],
-  [100_000, [800_000]],
-])("slices of %i ms are followed by pauses, but only for ten minutes", async (sliceMs, expected) => {
-  const { clock, write, compact, finish } = await twins();
-  write([...largeValues, ["d", new Uint8Array(1 << 20)]]);
-  compact();
-  let nowMs = 0;
-  const pauses = [];
-  // The first slice has two scans.
-  const { scan } = TreeReader.prototype;
-  onTestFinished(() => vi.restoreAllMocks());
-  vi.spyOn(TreeReader.prototype, "scan").mockImplementation(function (...args) {
-    nowMs += sliceMs;
-    return scan.apply(this, args);
-  });
-  clock.now = () => nowMs;
-  clock.setTimer = (delayMs, callback) => {
-    if (delayMs % (4 * sliceMs) === 0 && delayMs <= 8 * sliceMs) {
-      pauses.push(delayMs);
-      nowMs += delayMs;
-      queueMicrotask(callback);
-    }
-    return { cancel() {} };
-  };
-  expect(await finish()).toBe("finished compaction hash");
-  expect(pauses).toEqual(expected);
-});
+  [10, 2e9, [80, 40, 40, 40]],
+  [10, 1e9, []],
+  [100_000, 2e9, [800_000]],
+])(
+  "slices of %i ms pause for ten minutes if the file fits into %i free bytes",
+  async (sliceMs, freeBytes, expected) => {
+    const { clock, write, compact, finish } = await twins(() => ({ fileBytes: 1e9, unusedBytes: 0, freeBytes }));
+    write([...largeValues, ["d", new Uint8Array(1 << 20)]]);
+    compact();
+    let nowMs = 0;
+    const pauses = [];
+    // The first slice has two scans.
+    const { scan } = TreeReader.prototype;
+    onTestFinished(() => vi.restoreAllMocks());
+    vi.spyOn(TreeReader.prototype, "scan").mockImplementation(function (...args) {
+      nowMs += sliceMs;
+      return scan.apply(this, args);
+    });
+    clock.now = () => nowMs;
+    clock.setTimer = (delayMs, callback) => {
+      if (delayMs % (4 * sliceMs) === 0 && delayMs <= 8 * sliceMs) {
+        pauses.push(delayMs);
+        nowMs += delayMs;
+        queueMicrotask(callback);
+      }
+      return { cancel() {} };
+    };
+    expect(await finish()).toBe("finished compaction hash");
+    expect(pauses).toEqual(expected);
+  },
+);
 
 test.each([0, 1, 2, 3])("a hash that is ended after %i steps holds back nothing", async (steps) => {
   const { store, backend, readers, mvcc, write, compact, step, finish } = await twins();

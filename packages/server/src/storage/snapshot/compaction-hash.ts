@@ -21,7 +21,7 @@ export interface CompactionHashParts {
 const compactionMsMax = 3_600_000;
 /**
  * All members hash at once, and nobody waits for it, so each slice is followed by a pause of so many times its length. The
- * pauses end after `forMs`, so that they cannot cause a hash to be given up.
+ * pauses end after `forMs`, and on a disk that is short of space, because the hash would otherwise be given up.
  */
 const yielding = { factor: 4, forMs: compactionMsMax / 6 };
 const keyTable = tableNames.indexOf("key");
@@ -45,7 +45,7 @@ export async function hashCompaction(parts: CompactionHashParts, hash: DetachedH
 }
 
 async function readRoots(
-  { clock, backend }: CompactionHashParts,
+  { clock, backend, readers }: CompactionHashParts,
   hash: DetachedHash,
   signal: AbortSignal,
 ): Promise<void> {
@@ -54,15 +54,15 @@ async function readRoots(
     signal.throwIfAborted();
     for (const pin of pins) pin.check();
   };
-  const yieldsUntilMs = clock.now() + yielding.forMs;
-  const inSlices = async (makeTask: (budget: Budget) => Task<boolean>): Promise<boolean> => {
+  const inSlices = async (makeTask: (budget: Budget) => Task<boolean>, yieldsForMs = 0): Promise<boolean> => {
+    const yieldsUntilMs = clock.now() + yieldsForMs;
     const slice = unitSlices(makeTask);
     for (; ; await deferred(clock)) {
       check();
       const beganMs = clock.now();
       const result = slice();
       if (result !== undefined) return result;
-      const pauseMs = beganMs < yieldsUntilMs ? yielding.factor * (clock.now() - beganMs) : 0;
+      const pauseMs = beganMs < yieldsUntilMs && readers.hasRoom() ? yielding.factor * (clock.now() - beganMs) : 0;
       if (pauseMs > 0) await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve));
     }
   };
@@ -84,7 +84,7 @@ async function readRoots(
     const before = await holdState();
     await new Promise<void>((resolve) => hash.compact(resolve));
     const after = await holdState();
-    if (!(await inSlices((budget) => hash.hashTask({ before, after }, budget))))
+    if (!(await inSlices((budget) => hash.hashTask({ before, after }, budget), yielding.forMs)))
       throw new Error("the compaction was not finished");
   } finally {
     for (const pin of pins) pin.release();

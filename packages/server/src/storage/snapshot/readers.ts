@@ -122,6 +122,12 @@ export class Readers {
     }
   }
 
+  /** Whether the disk has room for all that a reader can keep. */
+  hasRoom(): boolean {
+    const space = this.#options.fileSpace?.();
+    return space === undefined || space.freeBytes >= space.fileBytes + reserveBytes;
+  }
+
   /** Ends those that run. */
   abort(): void {
     for (const { running } of Object.values(this.#lanes)) for (const reader of running) reader.end();
