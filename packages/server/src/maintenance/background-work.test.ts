@@ -19,6 +19,7 @@ function setUp(parts = {}) {
     metrics: new MemberMetrics({ extensive: false }),
     quarantine: { hasFailedChecksum: false },
     deletionsAllowed: () => Number.POSITIVE_INFINITY,
+    compactionsEnded: () => {},
     diskFreeBytes: () => undefined,
     compactionBatchLimit: 100,
     compactionSleepMs: 10,
@@ -74,6 +75,15 @@ test("a compaction takes the batches that fit on the disk, with shorter pauses",
   expect(mvcc.counts.compactedRows).toBe(40);
   await clock.advance(10);
   expect(mvcc.counts.compactedRows).toBe(140);
+});
+
+test("the backend is told when the last of the queued compactions has ended", async () => {
+  const endedAfter = [];
+  const { clock, mvcc, compact } = setUp({ compactionsEnded: () => endedAfter.push(mvcc.counts.compactedRows) });
+  compact(250);
+  compact(150);
+  await clock.advance(1000);
+  expect(endedAfter).toEqual([400]);
 });
 
 test("a compaction that waits for room says so once a minute, and one that waits for a commit says nothing", async () => {

@@ -20,6 +20,7 @@ export interface BackgroundParts {
   readonly quarantine: { readonly hasFailedChecksum: boolean };
   /** The most rows of a compaction's next batch; 0 when it has to wait for a commit, or for room on the disk. */
   deletionsAllowed(): number;
+  compactionsEnded(): void;
   diskFreeBytes(): number | undefined;
   /** Rows of one batch of a compaction, and the pause between batches, so that requests come in between. */
   readonly compactionBatchLimit: number;
@@ -98,7 +99,10 @@ export class BackgroundWork {
         return true;
       }
       const next = this.#compactionStep(rows);
-      if (next === "nothing") return false;
+      if (next === "nothing") {
+        this.#parts.compactionsEnded();
+        return false;
+      }
       if (next === "step" && clock.now() < endMs) continue;
       // A smaller batch gets a shorter pause, so that as many rows go in a second.
       this.#compactAfter(next === "step" ? 0 : Math.ceil((compactionSleepMs * rows) / compactionBatchLimit));

@@ -113,6 +113,7 @@ export class MemberRuntime {
       watchHub: this.watchHub,
       quarantine: this.quarantine,
       deletionsAllowed: () => this.database.backend.deletionsAllowed(),
+      compactionsEnded: () => this.database.backend.compactionsEnded(),
       diskFreeBytes: () => this.database.database.diskFreeBytes(),
     });
     this.slow = makeSlowRequests(parts, (index) => this.consensus.stagesOf(index));

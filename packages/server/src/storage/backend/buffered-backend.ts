@@ -185,6 +185,11 @@ export class BufferedBackend implements Backend {
     return allowed();
   }
 
+  /** @internal To be called when no compaction is left to do. */
+  compactionsEnded(): void {
+    this.#deletions.compactionsEnded();
+  }
+
   /** Resolves when `isCongested` is false, or a commit failed. */
   whenRelieved(): Promise<void> {
     if (!this.isCongested || this.#failure !== undefined) return Promise.resolve();

@@ -59,15 +59,14 @@ test.each([
 test("the puts get ahead of a slow compaction only by a 64th of the database", () => {
   const limit = new DeletionLimit(16 << 20);
   const slow = { ...cost(5000, 0, 64e9), rowBytes: 0.4e9 };
-  // The compaction goes on during a commit that has none of its deletions.
-  const limits = [200, 0, 200, 0].map((deleted) => {
-    limit.committed(deleted, slow);
+  const takenAfter = (...commits) => {
+    for (const deleted of commits) limit.committed(deleted, slow);
     return taken(limit, 3000);
-  });
-  expect(limits).toEqual([200, 200, 6000, 6000]);
-  limit.committed(200, slow);
-  limit.committed(0, slow);
-  expect(taken(limit, 3000)).toBe(200);
+  };
+  // What is written before a compaction does not count, and what is written during its pauses does.
+  expect([takenAfter(0, 0, 0), takenAfter(200, 0), takenAfter(0), takenAfter(0, 0)]).toEqual([200, 200, 6000, 6000]);
+  limit.compactionsEnded();
+  expect(takenAfter(200, 0, 0)).toBe(200);
 });
 
 test("while somebody waits for commits, they stay short and the compaction keeps up", () => {

@@ -48,9 +48,8 @@ interface CommitCost {
 export class DeletionLimit {
   readonly #limitMax: number;
   #limit = firstLimit;
-  /** What was written since the last commit during which no compaction ran. */
-  #lagBytes = 0;
-  #wasAsked = false;
+  /** What was written since the compactions under way began; undefined while there is none. */
+  #lagBytes: number | undefined;
   #mustKeepUp = true;
 
   constructor(commitBytes: number) {
@@ -62,7 +61,7 @@ export class DeletionLimit {
    * it writes, however slow that makes it.
    */
   left({ deletedRecords, operations }: Pick<Generation, "deletedRecords" | "operations">): number {
-    this.#wasAsked = true;
+    this.#lagBytes ??= 0;
     const keepingUp = this.#mustKeepUp ? 2 * (operations - deletedRecords) : 0;
     const limit = Math.min(this.#limitMax, Math.max(this.#limit, keepingUp));
     return Math.max(0, Math.ceil(limit) - deletedRecords);
@@ -76,9 +75,12 @@ export class DeletionLimit {
     const bytesTarget = Math.max(rewrittenBytesTargetMin, databaseBytes * rewrittenShareTarget);
     const growth = Math.min(growthMax, timeGrowth, bytesTarget / Math.max(rewrittenBytes, 0));
     this.#limit = Math.max(firstLimit, deletedRecords * growth);
-    this.#lagBytes = deletedRecords > 0 || this.#wasAsked ? this.#lagBytes + rowBytes : 0;
-    this.#wasAsked = false;
-    this.#mustKeepUp = isAwaited || this.#lagBytes >= dataBytes * lagShareMax;
+    if (this.#lagBytes !== undefined) this.#lagBytes += rowBytes;
+    this.#mustKeepUp = isAwaited || (this.#lagBytes ?? 0) >= dataBytes * lagShareMax;
+  }
+
+  compactionsEnded(): void {
+    this.#lagBytes = undefined;
   }
 }
 
