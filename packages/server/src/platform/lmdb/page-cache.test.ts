@@ -53,7 +53,11 @@ test("a database is cold until its file has been read, and again after page faul
   expect(isColdAfter(10, {})).toBe(false);
   expect(isColdAfter(1000, { loop: 5 })).toBe(false);
   expect(isColdAfter(10, { others: 5 })).toBe(false);
-  expect(isColdAfter(10, { loop: 5 })).toBe(true);
+  expect(isColdAfter(10, { loop: 1 })).toBe(false);
+  expect(isColdAfter(10, {})).toBe(false);
+  // On a slow disk each fault takes a whole interval.
+  expect(isColdAfter(10, { loop: 1 })).toBe(false);
+  expect(isColdAfter(10, { loop: 1 })).toBe(true);
   vi.restoreAllMocks();
   await database.close();
 });

@@ -19,7 +19,10 @@ const bufferBytes = 256 << 10;
 const yielding = { ms: 1000, factor: 7 };
 /** Of the memory that is available. The rest is for the WAL and for growth. */
 const memoryShare = 0.75;
-/** While rows are read, the page faults are counted at this interval, and so many between two counts end the cached state. */
+/**
+ * While rows are read, the page faults are counted at this interval, and so many in two intervals end the cached state. One
+ * interval would not do, because a single fault on a slow disk outlasts it.
+ */
 const countIntervalMs = 5;
 const faultsMax = 2;
 /** Faults over a longer time say nothing about the reads of this file. */
@@ -41,6 +44,8 @@ export class PageCache {
   #nextPassMs = 0;
   #processFaults = 0;
   #faults = 0;
+  /** Those of the last interval. */
+  #recentFaults = 0;
   #countedAtMs = Number.NEGATIVE_INFINITY;
   #hasFit = false;
   #users = 0;
@@ -104,7 +109,9 @@ export class PageCache {
     const processFaults = process.resourceUsage().majorPageFault;
     const faults = processFaults === this.#processFaults ? this.#faults : (threadFaults() ?? processFaults);
     this.#processFaults = processFaults;
-    this.#isCold = ageMs <= countAgeMsMax && faults - this.#faults >= faultsMax;
+    const recentFaults = ageMs <= countAgeMsMax ? faults - this.#faults : 0;
+    this.#isCold = recentFaults > 0 && recentFaults + this.#recentFaults >= faultsMax;
+    this.#recentFaults = recentFaults;
     this.#faults = faults;
     this.#countedAtMs = nowMs;
   }
