@@ -91,3 +91,54 @@ test.each([
   }
   expect([waited, fetched.size, fetchAhead.mock.calls.length]).toEqual([waits, 20, isReplaced ? 40 : 20]);
 });
+
+/** Each entry is a put that takes a millisecond. */
+function backlog(count) {
+  const store = new StoreFixture();
+  const deferred = [];
+  const state = { nowMs: 0, applied: 0 };
+  const ports = {
+    unitsPerIteration: 100_000,
+    clock: { now: () => state.nowMs, defer: (callback) => deferred.push(callback) },
+    machine: store.machine,
+    backend: () => store.backend,
+    wantsResult: () => false,
+    entryBegins: () => void state.nowMs++,
+    applied: () => state.applied++,
+    settle: () => {},
+    progressed: () => {},
+  };
+  const { index } = store;
+  const data = encodeEntry({ header: { id: 7n }, put: { key: Buffer.from("k") } });
+  const entries = Array.from({ length: count }, (_, i) => ({
+    index: index + 1 + i,
+    term: 1,
+    type: EntryType.normal,
+    data,
+  }));
+  return { store, deferred, state, entries, applier: new Applier(ports, { index, term: 1, confState: {} }) };
+}
+
+test("a slice lasts as long as the other work before it, from 10 to 30 ms", () => {
+  const { deferred, state, entries, applier } = backlog(100);
+  applier.enqueue(entries, () => {});
+  const slices = [1, 20, 500, 0].map((otherMs) => {
+    const before = state.applied;
+    state.nowMs += otherMs;
+    deferred.shift()();
+    return state.applied - before;
+  });
+  expect(slices).toEqual([10, 20, 30, 10]);
+});
+
+test("fetches stay ahead of an apply that is far behind, beyond the entries that Raft has handed over", () => {
+  const { store, entries, applier } = backlog(600);
+  Object.assign(store.backend, { isCold: () => true });
+  const fetchAhead = vi.spyOn(store.machine, "fetchAhead");
+  const fetched = () => fetchAhead.mock.calls.map(([entry]) => entry);
+  applier.expect(entries.map((entry, i) => (i < 270 ? entry : { ...entry, term: 0 })));
+  applier.expect(entries.slice(270));
+  expect(fetched()).toEqual(entries.slice(0, 256));
+  for (let at = 0; at <= 50; at += 5) applier.enqueue(entries.slice(at, at + 5), () => {});
+  expect(fetched()).toEqual(entries.slice(0, 256 + 50));
+});

@@ -74,10 +74,10 @@ interface CommittedEntries {
 /** The work of one event-loop iteration, in units of one or a few microseconds. Clients and peers wait that long. */
 export const applyUnitsPerTurn = 3000;
 /**
- * An iteration also ends after this long, since a unit takes much longer in a large index, or when it waits for the
- * disk.
+ * A slice also ends after some time, since a unit takes much longer in a large index, or when it waits for the disk. It may
+ * be as long as the other work since the last one, so that a busy member does not fall behind its log.
  */
-const turnMsMax = 10;
+const sliceMs = { min: 10, max: 30 };
 const entryUnits = 3;
 /** Rows are fetched for so many entries after the applied one. One look ahead also ends at so many pending rows. */
 const entriesAheadMax = 256;
@@ -98,12 +98,16 @@ export class Applier {
   readonly #fetches = new Fetches(applyReader);
   /** What the coming entries need before they begin, by index. */
   readonly #fetchesAhead = new Map<number, Fetches>();
+  /** Appended entries whose rows are not fetched yet, because apply is too far behind them. */
+  readonly #expected: Entry[] = [];
   #index: number;
   #term: number;
   #confState: ConfState;
   #bytes = 0;
   #lookedAtMs = 0;
   #beganMs = 0;
+  /** When the last slice ran out of its budget; undefined if it ended for another reason. */
+  #yieldedAtMs: number | undefined;
   #scheduled = false;
   #paused = false;
   #halted = false;
@@ -163,7 +167,11 @@ export class Applier {
   expect(entries: readonly Entry[]): void {
     // A new leader's entries may replace others.
     if (this.#fetchesAhead.size > 0) for (const { index } of entries) this.#fetchesAhead.delete(index);
-    if (!this.#paused && this.#ports.backend().isCold?.() === true) this.#fetchAhead([{ entries, next: 0 }]);
+    const [first] = entries;
+    while (first !== undefined && (this.#expected.at(-1)?.index ?? 0) >= first.index) this.#expected.pop();
+    if (this.#paused || this.#ports.backend().isCold?.() !== true) return;
+    for (const entry of entries) this.#expected.push(entry);
+    this.#fetchExpected();
   }
 
   /** The state was replaced by a snapshot. */
@@ -173,6 +181,7 @@ export class Applier {
     this.#confState = confState;
     this.#halted = false;
     this.#fetchesAhead.clear();
+    this.#expected.length = 0;
     this.resume();
   }
 
@@ -225,10 +234,17 @@ export class Applier {
     let units = this.#ports.unitsPerIteration;
     this.#options.nowMs = this.#ports.clock.now();
     this.#lookedAtMs = this.#options.nowMs;
+    const waitedMs = this.#lookedAtMs - (this.#yieldedAtMs ?? this.#lookedAtMs);
+    const endMs = this.#lookedAtMs + Math.min(Math.max(sliceMs.min, waitedMs), sliceMs.max);
+    this.#yieldedAtMs = undefined;
+    if (this.#expected.length > 0 && !this.#paused && !this.#stopped) this.#fetchExpected();
     for (let batch = this.#batches[0]; batch !== undefined; batch = this.#batches[0]) {
       while (batch.next < batch.entries.length) {
         if (this.#stopped || this.#paused) return;
-        if (units <= 0 || this.#lookedAtMs - this.#options.nowMs >= turnMsMax) return this.#schedule();
+        if (units <= 0 || this.#lookedAtMs >= endMs) {
+          this.#yieldedAtMs = this.#lookedAtMs;
+          return this.#schedule();
+        }
         const backend = this.#ports.backend();
         if (this.#ports.machine.busy ? backend.spill?.() : backend.isCongested) return this.#waitForRelief();
         const entry = batch.entries[batch.next] as Entry;
@@ -266,6 +282,18 @@ export class Applier {
         rows += this.#fetchesOf(entry).pending;
       }
     }
+  }
+
+  /** Raft hands over committed entries a megabyte at a time, so those alone would not reach far enough ahead. */
+  #fetchExpected(): void {
+    let count = 0;
+    let rows = 0;
+    for (const entry of this.#expected) {
+      if (entry.index > this.#index + entriesAheadMax || rows >= rowsAheadMax) break;
+      if (entry.index > this.#index) rows += this.#fetchesOf(entry).pending;
+      count++;
+    }
+    this.#expected.splice(0, count);
   }
 
   /** The first call for an entry begins them. */
