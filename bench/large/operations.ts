@@ -1,7 +1,8 @@
 /** The row `large:cluster`: what an operator does to three members, while clients of all three go on working. */
 
 import { execFile } from "node:child_process";
-import { rm } from "node:fs/promises";
+import { copyFile, mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -73,6 +74,15 @@ async function underLoad(step: (context: Context) => Promise<void>, context: Con
   if (context.killedMs !== undefined) report("failed calls in flight at the kill", { unit: "", value: inFlight });
   report("failed calls", { unit: "", value: failures(loaded) - inFlight, valueMax: 0 });
   report("update p99", { unit: "ms", value: loaded.p99Ms });
+  report("longest list", { unit: "s", value: Math.max(...loaded.listsMs) / 1000 });
+  if (loaded.failed > inFlight) await keepLogs(trio);
+}
+
+/** The members' directories are removed at the end of the run. */
+async function keepLogs({ members }: Trio): Promise<void> {
+  const directory = await mkdtemp(join(tmpdir(), "etcd-bench-logs-"));
+  for (const { name, logFile } of members) await copyFile(logFile, join(directory, `${name}.log`));
+  console.error(`  the members' logs are in ${directory}`);
 }
 
 async function restartInTurn({ trio, report }: Context): Promise<void> {

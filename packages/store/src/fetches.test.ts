@@ -93,6 +93,30 @@ test.each([
   expect(result).toEqual(store.mvcc.range(request));
 });
 
+test.each([
+  ["all keys", {}, keyCount],
+  ["a page", { limit: 70 }, 70],
+  ["the last keys", { limit: 70, sortOrder: 2 }, 70],
+  ["keys by value", { limit: 5, sortOrder: 1, sortTarget: 4 }, keyCount],
+])("a range of %s begins to fetch when its first reads show that the file was evicted", (_name, more, rows) => {
+  const { store, disk, read } = coldStore();
+  store.backend.isCold = () => disk.blocked >= 2;
+  const request = createRangeRequest({ ...all, ...more });
+  const result = structuredClone(read(store.mvcc.startRange(request)));
+  expect([disk.blocked, disk.fetched.size]).toEqual([2, rows - 2]);
+  expect(result).toEqual(store.mvcc.range(request));
+});
+
+test("a range is whole if the file changes between warm and cold all the time", () => {
+  const { store, read } = coldStore();
+  let looks = 0;
+  store.backend.isCold = () => looks++ % 7 > 4;
+  for (const limit of [0, 1, 5, 69, 70, 199]) {
+    const request = createRangeRequest({ ...all, limit });
+    expect(structuredClone(read(store.mvcc.startRange(request)))).toEqual(store.mvcc.range(request));
+  }
+});
+
 const get = { request: { kind: "requestRange", value: one } };
 const compareValue = { key: bytes(keyOf(9)), target: 3, targetUnion: { kind: "value", value: bytes("other") } };
 

@@ -243,11 +243,21 @@ export function* visitRecords(
   onLive: (slot: number) => boolean,
 ): Task<void> {
   let left = count;
-  for (let lo: string | undefined = interval.lo; lo !== undefined && left > 0; left -= fetchedAhead) {
+  for (let lo: string | undefined = interval.lo; lo !== undefined && left > 0; ) {
     const fetches = records.fetchesOf(budget);
-    if (fetches === undefined) return yield* visitLive(index, { ...interval, lo }, atRevision, budget, onLive);
     let next: string | undefined;
+    if (fetches === undefined) {
+      // The reads themselves may show that the file is no longer in memory.
+      yield* visitLive(index, { ...interval, lo }, atRevision, budget, (slot) => {
+        if (records.fetchesOf(budget) !== undefined) next = index.keyOf(slot);
+        else left--;
+        return next === undefined && onLive(slot);
+      });
+      lo = next;
+      continue;
+    }
     let ahead = Math.min(left, fetchedAhead);
+    left -= ahead;
     yield* visitLive(index, { ...interval, lo }, atRevision, budget, (slot) => {
       if (ahead-- > 0) records.fetch(index.located, fetches);
       else next = index.keyOf(slot);
@@ -344,11 +354,13 @@ function* readSelected(read: Read): Task<RangeResult> {
 
 function* appendSelected(read: Read, sorted: readonly Selected[]): Task<void> {
   const { records, request, budget, arena } = read;
+  let fetchedEnd = 0;
   for (const [at, entry] of sorted.entries()) {
-    const isFetchDue = at % fetchedAhead === 0 && !request.keysOnly && entry.chunk === undefined;
+    const isFetchDue = at >= fetchedEnd && !request.keysOnly && entry.chunk === undefined;
     const fetches = isFetchDue ? records.fetchesOf(budget) : undefined;
     if (fetches !== undefined) {
-      for (const ahead of sorted.slice(at, at + fetchedAhead)) records.fetch(ahead, fetches);
+      fetchedEnd = at + fetchedAhead;
+      for (const ahead of sorted.slice(at, fetchedEnd)) records.fetch(ahead, fetches);
       if (fetches.pending > 0) yield;
     }
     if (request.keysOnly) appendKeyOnly(read, entry.slot, entry);
