@@ -19,6 +19,7 @@ function setUp(parts = {}) {
     metrics: new MemberMetrics({ extensive: false }),
     quarantine: { hasFailedChecksum: false },
     deletionsAllowed: () => Number.POSITIVE_INFINITY,
+    mustKeepUp: () => false,
     compactionsEnded: () => {},
     diskFreeBytes: () => undefined,
     compactionBatchLimit: 100,
@@ -36,8 +37,58 @@ function setUp(parts = {}) {
     mvcc.compact(mvcc.currentRevision());
     work.compact();
   };
-  return { clock, mvcc, compact };
+  return { backend, clock, mvcc, compact };
 }
+
+/** `blocked` counts the rows that were deleted without a fetch, which the commit would have to read from the disk. */
+function makeCold(backend) {
+  const disk = {
+    blocked: 0,
+    fetched: new Set(),
+    pending: [],
+    finish: () => disk.pending.splice(0).map((end) => end()),
+  };
+  const deleteRecord = backend.deleteRecord.bind(backend);
+  Object.assign(backend, {
+    isCold: () => true,
+    fetchRecords: (main, _sub, _count, fetches) => {
+      const end = fetches.begin();
+      disk.pending.push(() => {
+        disk.fetched.add(main);
+        end();
+      });
+    },
+    deleteRecord: (main, sub, tombstone) => {
+      if (!disk.fetched.has(main)) disk.blocked++;
+      deleteRecord(main, sub, tombstone);
+    },
+  });
+  return disk;
+}
+
+test("a compaction of a cold file fetches each batch before it deletes it, also when the batches grow", async () => {
+  let allowed = 30;
+  const { backend, clock, mvcc, compact } = setUp({ deletionsAllowed: () => allowed });
+  const disk = makeCold(backend);
+  compact(450);
+  await clock.advance(1000);
+  expect([disk.pending.length, mvcc.counts.compactedRows]).toEqual([30, 0]);
+  allowed = 100;
+  for (let round = 0; round < 7; round++) {
+    disk.finish();
+    await clock.advance(20);
+  }
+  // The row that the compacted revision itself replaces is not fetched.
+  expect([mvcc.compactionPending, mvcc.counts.compactedRows, disk.blocked]).toEqual([false, 450, 1]);
+});
+
+test("a compaction that must keep up with the writers does not wait for fetches", async () => {
+  const { backend, clock, mvcc, compact } = setUp({ mustKeepUp: () => true });
+  const disk = makeCold(backend);
+  compact(450);
+  await clock.advance(100);
+  expect([mvcc.compactionPending, disk.pending.length]).toEqual([false, 0]);
+});
 
 test("queued compactions that are smaller than a batch end without pauses between them", async () => {
   const { clock, mvcc, compact } = setUp();

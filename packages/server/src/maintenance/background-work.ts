@@ -14,12 +14,14 @@ export interface BackgroundParts {
   readonly logger: Logger;
   readonly watchHub: WatchHub;
   readonly machine: StateMachine;
-  readonly mvcc: Pick<Mvcc, "close" | "compactionHashes" | "counts" | "nextCompactionStep">;
+  readonly mvcc: Pick<Mvcc, "close" | "compactionFetches" | "compactionHashes" | "counts" | "nextCompactionStep">;
   readonly metrics: MemberMetrics;
   readonly lessor: Lessor;
   readonly quarantine: { readonly hasFailedChecksum: boolean };
   /** The most rows of a compaction's next batch; 0 when it has to wait for a commit, or for room on the disk. */
   deletionsAllowed(): number;
+  /** Whether the compaction is so far behind that writers must wait for it. */
+  mustKeepUp(): boolean;
   compactionsEnded(): void;
   diskFreeBytes(): number | undefined;
   /** Rows of one batch of a compaction, and the pause between batches, so that requests come in between. */
@@ -34,6 +36,7 @@ const quietMs = 60_000;
 export class BackgroundWork {
   readonly #parts: BackgroundParts;
   readonly #watchFetches = new Fetches({ flow: memberFlow });
+  readonly #compactionFetches = new Fetches({ flow: `${memberFlow} compaction` });
   #syncing = false;
   #compacting = false;
   /** When the compaction under way began, and the rows removed before; undefined without one. */
@@ -44,6 +47,8 @@ export class BackgroundWork {
   constructor(parts: BackgroundParts) {
     this.#parts = parts;
     parts.watchHub.fetchWith(this.#watchFetches);
+    // Fetches take turns with clients' reads, so a compaction that waited for them could fall behind without a limit.
+    parts.mvcc.compactionFetches = () => (parts.mustKeepUp() ? undefined : this.#compactionFetches);
   }
 
   stop(): void {
@@ -71,7 +76,9 @@ export class BackgroundWork {
     if (this.#compacting || this.#stopped) return;
     this.#compacting = true;
     this.#compaction ??= this.#begunNow();
-    this.#parts.clock.setTimer(pauseMs, () => {
+    const slice = (): void => {
+      const fetches = this.#compactionFetches;
+      if (fetches.pending > 0) return fetches.whenDone(() => this.#parts.clock.setTimer(0, slice));
       this.#compacting = false;
       if (this.#stopped) return;
       // A step that met damage has left rows behind, so the compaction must not be finished. Nothing more is deleted from
@@ -81,7 +88,8 @@ export class BackgroundWork {
         this.#compaction = undefined;
         mvcc.close();
       }
-    });
+    };
+    this.#parts.clock.setTimer(pauseMs, slice);
   }
 
   /**
@@ -103,9 +111,12 @@ export class BackgroundWork {
         this.#parts.compactionsEnded();
         return false;
       }
-      if (next === "step" && clock.now() < endMs) continue;
+      const isFetching = this.#compactionFetches.pending > 0;
+      if (next === "step" && !isFetching && clock.now() < endMs) continue;
       // A smaller batch gets a shorter pause, so that as many rows go in a second.
-      this.#compactAfter(next === "step" ? 0 : Math.ceil((compactionSleepMs * rows) / compactionBatchLimit));
+      this.#compactAfter(
+        next === "step" || isFetching ? 0 : Math.ceil((compactionSleepMs * rows) / compactionBatchLimit),
+      );
       return true;
     }
   }

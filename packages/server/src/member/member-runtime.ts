@@ -113,6 +113,7 @@ export class MemberRuntime {
       watchHub: this.watchHub,
       quarantine: this.quarantine,
       deletionsAllowed: () => this.database.backend.deletionsAllowed(),
+      mustKeepUp: () => this.database.backend.mustCompactionKeepUp,
       compactionsEnded: () => this.database.backend.compactionsEnded(),
       diskFreeBytes: () => this.database.database.diskFreeBytes(),
     });

@@ -11,8 +11,8 @@ function member({ roomBytes = 2000 * megabyte, walBytesMax = 1000 * megabyte, is
   const state = { roomBytes, isLeader, appliedIndex: 0, commit: () => {} };
   const log = { lastIndex: 0 };
   const sizes: number[] = [];
-  const whenDurable = () => new Promise<void>((resolve) => (state.commit = resolve));
-  const backend = { bufferedBytes: 0, durableIndex: 0, whenDurable };
+  const whenDurableForWriters = () => new Promise<void>((resolve) => (state.commit = resolve));
+  const backend = { bufferedBytes: 0, durableIndex: 0, whenDurableForWriters };
   const queue = new WriteQueue(clock, () => space.mustWait());
   const space = new WriteSpace({
     ...{ clock, queue, log, walBytesMax },
@@ -96,9 +96,9 @@ test("a deposed leader passes on what has waited, and forgets what it has append
 
 test("writes that wait for unapplied ones cause no commit of a nearly empty buffer", () => {
   const { admitted, backend, state } = member({ roomBytes: megabyte });
-  const whenDurable = vi.spyOn(backend, "whenDurable");
+  const whenDurableForWriters = vi.spyOn(backend, "whenDurableForWriters");
   state.appliedIndex = 1;
   backend.bufferedBytes = 1000;
   expect(admitted(2)).toBe(1);
-  expect(whenDurable).not.toHaveBeenCalled();
+  expect(whenDurableForWriters).not.toHaveBeenCalled();
 });

@@ -18,7 +18,7 @@ export interface WriteSpacePorts {
   readonly queue: WriteQueue;
   readonly log: { readonly lastIndex: number };
   readonly walBytesMax: number;
-  backend(): Pick<BufferedBackend, "bufferedBytes" | "durableIndex" | "whenDurable">;
+  backend(): Pick<BufferedBackend, "bufferedBytes" | "durableIndex" | "whenDurableForWriters">;
   /** Whether so many bytes more would exceed a quota that this member enforces, with no alarm to refuse them. */
   exceedsQuota(bytes: number): boolean;
   appliedIndex(): number;
@@ -132,7 +132,7 @@ export class WriteSpace {
     if (backend().bufferedBytes < writes.windowBytesMin / 2) return;
     this.#awaitsCommit = true;
     // The backend reports a failed commit itself.
-    void Promise.allSettled([backend().whenDurable(appliedIndex())]).then(([{ status }]) => {
+    void Promise.allSettled([backend().whenDurableForWriters(appliedIndex())]).then(([{ status }]) => {
       this.#awaitsCommit = false;
       if (status === "fulfilled") queue.drain();
     });

@@ -9,6 +9,7 @@
 import { bytesFromLatin1 } from "@etcd-ts/api";
 import type { Backend } from "../backend.js";
 import { Budget, type Task } from "../budget.js";
+import type { Fetches } from "../fetches.js";
 import { type Crc32c, type HashCache, hashRowsTask, type KeyValueHash } from "./hash.js";
 import type { KeyIndex } from "./key-index.js";
 import type { OperationCounts } from "./operation-counts.js";
@@ -56,6 +57,8 @@ interface Work {
   hashing: Task<KeyValueHash> | undefined;
   hash: KeyValueHash | undefined;
   hasBegun: boolean;
+  /** For how many rows the step before has fetched, instead of deleting them. */
+  fetchedRows: number | undefined;
 }
 
 /** What a step may hash, for each row that it might delete: by default 1 MiB, or 4000 small rows. */
@@ -85,7 +88,10 @@ export class Compactor {
   add(revision: number, hashedFrom: number | undefined): Completion {
     const completion = new Completion();
     const hashing = hashedFrom === undefined ? undefined : this.#hashTask(hashedFrom, revision);
-    this.#jobs.push({ completion, work: { revision, hashing, hash: undefined, hasBegun: false } });
+    this.#jobs.push({
+      completion,
+      work: { revision, hashing, hash: undefined, hasBegun: false, fetchedRows: undefined },
+    });
     return completion;
   }
 
@@ -113,11 +119,12 @@ export class Compactor {
   /**
    * Does about `rowsMax` keys or rows of work; true when more remains. Does nothing while a reader in slices began
    * before the compaction. What it writes belongs to the next `sealEntry`; `complete` is to be called then.
+   * With `fetches`, a step may only fetch its rows, and the next one should wait for that.
    */
-  step(rowsMax: number): boolean {
+  step(rowsMax: number, fetches?: Fetches): boolean {
     const job = this.#jobs[0];
     if (job === undefined) return false;
-    if (job.work === undefined || this.#stepWork(job.work, rowsMax)) {
+    if (job.work === undefined || this.#stepWork(job.work, rowsMax, fetches)) {
       this.#jobs.shift();
       this.#ended.push(job.completion);
     }
@@ -139,7 +146,7 @@ export class Compactor {
   }
 
   /** True when the job has ended. */
-  #stepWork(work: Work, rowsMax: number): boolean {
+  #stepWork(work: Work, rowsMax: number, fetches: Fetches | undefined): boolean {
     const { backend, hashes, index, pins, counts } = this.#ports;
     if (pins.blocks(work.revision)) return false;
     if (index.changes !== undefined && index.changes.compactableRevision < work.revision) return false;
@@ -153,9 +160,19 @@ export class Compactor {
       work.hash = step.value;
       return false;
     }
+    const { fetchedRows } = work;
+    work.fetchedRows = undefined;
+    if (fetchedRows === undefined && fetches !== undefined && backend.isCold?.() === true) {
+      // The commit reads each row's block. From the disk it would read them one by one, while writes wait behind it.
+      index.peekHistory(work.revision, rowsMax, (main, sub) => backend.fetchRecords?.(main, sub, 1, fetches));
+      if (fetches.pending > 0) {
+        work.fetchedRows = rowsMax;
+        return false;
+      }
+    }
     // etcd reports the pauses of a job's first step and of its later steps as two metrics, so every job has at least
     // two steps.
-    if (this.#deleteRows(work.revision, rowsMax) || isFirstStep) return false;
+    if (this.#deleteRows(work.revision, Math.min(rowsMax, fetchedRows ?? rowsMax)) || isFirstStep) return false;
     backend.put("meta", finishedCompactKey, encodeRevisionKey(work.revision, 0));
     if (work.hash !== undefined) hashes.add(work.hash);
     counts.compactions++;

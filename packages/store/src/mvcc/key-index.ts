@@ -411,6 +411,18 @@ export class KeyIndex {
     return true;
   }
 
+  /** @internal Passes the rows that `dropHistory` will pass next, except those that end exactly at `atRevision`. */
+  peekHistory(atRevision: number, entriesMax: number, onRow: (main: number, sub: number) => void): void {
+    const history = this.#history;
+    const endId = Math.min(history.endId, history.firstId + entriesMax);
+    for (let id = history.firstId; id < endId; id++) {
+      const { main, sub, version, endMain, endSub, endsInTombstone } = history.read(id, this.#entry);
+      if (endMain >= atRevision) return;
+      if (version > 0) onRow(main, sub);
+      if (endsInTombstone) onRow(endMain, endSub);
+    }
+  }
+
   #dropFirst(
     { slot, main, sub, version, endMain, endSub, endsInTombstone }: HistoryEntry,
     onDead: DeadRowVisitor,

@@ -83,6 +83,8 @@ export class Mvcc implements WatchSource {
   readonly pieces: PiecePool = new PiecePool();
   /** @internal Takes over the hashes of those compactions that it wants, one at a time. `run` is called within an entry. */
   hashRunner: { wantsHash(): boolean; run(hash: DetachedHash): void } | undefined;
+  /** @internal Returns the fetches for the rows of a compaction's step, if the caller of `compactionStep` will wait for them. */
+  compactionFetches: (() => Fetches | undefined) | undefined;
   #detachedHash: DetachedHash | undefined;
   readonly #options: MvccOptions;
   readonly #ring: RecordRing;
@@ -497,7 +499,7 @@ export class Mvcc implements WatchSource {
 
   /** Does about `rowsMax` rows of compaction work; true when more remains. */
   compactionStep(rowsMax: number): boolean {
-    return this.#compactor.step(rowsMax);
+    return this.#compactor.step(rowsMax, this.compactionFetches?.());
   }
 
   /** To be called once the writes of compactions are sealed. Notifies the waiters of those that have finished. */

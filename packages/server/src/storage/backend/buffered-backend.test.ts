@@ -83,6 +83,25 @@ test("a commit within an entry does not start a compaction's limit over", async 
   expect(backend.deletionsAllowed()).toBe(800);
 });
 
+test.each([
+  ["whenDurable", false],
+  ["whenDurableForWriters", true],
+])("after a commit that was awaited with %s, a compaction must keep up: %s", async (method, expected) => {
+  const { database, backend } = start();
+  database.size = () => ({ sizeBytes: 8e9, sizeInUseBytes: 8e9 });
+  const commit = async (index, wait) => {
+    backend.putRecord(index, 0, false, bytes("v"));
+    backend.sealEntry(index, 1);
+    wait(index);
+    database.settle();
+    await turn();
+  };
+  await commit(1, (index) => backend[method](index));
+  expect(backend.mustCompactionKeepUp).toBe(expected);
+  await commit(2, () => backend.requestCommit());
+  expect(backend.mustCompactionKeepUp).toBe(false);
+});
+
 test("memory that a commit has left is used again, and nothing that is read or written lies in it", async () => {
   const { database, backend } = start();
   const valueBytes = 300_000;

@@ -95,6 +95,7 @@ export class BufferedBackend implements Backend {
   #takenOperations = 0;
   #takenIndex: number;
   #durableIndex: number;
+  #writersAwaitIndex = 0;
   #commitDue = false;
   #timer: Timer | undefined;
   #size: DatabaseSize;
@@ -140,6 +141,12 @@ export class BufferedBackend implements Backend {
     });
   }
 
+  /** @internal As `whenDurable`, for a caller that holds writers back meanwhile. A compaction then keeps its commits short. */
+  whenDurableForWriters(index: number): Promise<void> {
+    this.#writersAwaitIndex = Math.max(this.#writersAwaitIndex, index);
+    return this.whenDurable(index);
+  }
+
   /**
    * A read of the whole database at a moment when it durably holds at least everything up to `index`; what else it
    * holds are whole entries. Its own `meta` rows tell how far it goes. The caller releases it, before this backend is
@@ -183,6 +190,11 @@ export class BufferedBackend implements Backend {
     const allowed = (): number => Math.min(this.#deletions.left(this.#current), deletionsThatFit(this.#current, space));
     if (allowed() === 0 && this.#current.deletedRecords > 0) this.#startCommit();
     return allowed();
+  }
+
+  /** @internal See `DeletionLimit.left`. */
+  get mustCompactionKeepUp(): boolean {
+    return this.#deletions.mustKeepUp;
   }
 
   /** @internal To be called when no compaction is left to do. */
@@ -494,7 +506,7 @@ export class BufferedBackend implements Backend {
       dataBytes: committed.sizeInUseBytes,
       rowBytes,
       filledShare: Math.max(this.#current.size / this.#bytesMax, this.#current.operations / this.#operationsMax),
-      isAwaited: this.#waiters.length > 0,
+      isAwaited: this.#writersAwaitIndex > this.#durableIndex,
     });
   }
 

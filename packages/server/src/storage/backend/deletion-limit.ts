@@ -41,7 +41,7 @@ interface CommitCost {
   readonly rowBytes: number;
   /** How full the next generation has become meanwhile. Writers wait at 1. */
   readonly filledShare: number;
-  /** Whether anybody waits for a commit, as writers do near the quota or on a small disk. */
+  /** Whether writers wait for a commit, as they do near the quota or on a small disk. */
   readonly isAwaited: boolean;
 }
 
@@ -54,6 +54,10 @@ export class DeletionLimit {
 
   constructor(commitBytes: number) {
     this.#limitMax = commitBytes / deletionBytes;
+  }
+
+  get mustKeepUp(): boolean {
+    return this.#mustKeepUp;
   }
 
   /**
