@@ -71,15 +71,45 @@ test("a compaction of a cold file fetches each batch before it deletes it, also 
   const { backend, clock, mvcc, compact } = setUp({ deletionsAllowed: () => allowed });
   const disk = makeCold(backend);
   compact(450);
-  await clock.advance(1000);
-  expect([disk.pending.length, mvcc.counts.compactedRows]).toEqual([30, 0]);
+  await clock.advance(500);
+  expect([disk.pending.length > 0, mvcc.counts.compactedRows]).toEqual([true, 0]);
   allowed = 100;
   for (let round = 0; round < 7; round++) {
     disk.finish();
     await clock.advance(20);
   }
-  // The row that the compacted revision itself replaces is not fetched.
-  expect([mvcc.compactionPending, mvcc.counts.compactedRows, disk.blocked]).toEqual([false, 450, 1]);
+  expect([mvcc.compactionPending, mvcc.counts.compactedRows, disk.blocked]).toEqual([false, 450, 0]);
+});
+
+test("a compaction of a range that was deleted at its revision fetches the rows", async () => {
+  const { backend, clock, mvcc, compact } = setUp();
+  const write = (change) => {
+    const txn = mvcc.begin();
+    change(txn);
+    mvcc.publish(txn);
+  };
+  const keys = Array.from({ length: 350 }, (_, i) => `k${i}`);
+  for (const key of keys) write((txn) => txn.put(key, Uint8Array.of(1), 0n));
+  write((txn) => keys.map((key) => txn.deletePoint(key, { prevKv: false })));
+  const disk = makeCold(backend);
+  compact(-1);
+  for (let round = 0; round < 7; round++) {
+    await clock.advance(20);
+    disk.finish();
+  }
+  expect([mvcc.compactionPending, mvcc.counts.compactedRows, disk.blocked]).toEqual([false, 350, 0]);
+});
+
+test("a compaction waits a second at most for the fetches of a batch, and then gives them up", async () => {
+  const { backend, clock, mvcc, compact } = setUp();
+  const readers = new Set();
+  backend.isCold = () => true;
+  backend.fetchRecords = (_main, _sub, _count, fetches) => readers.add(fetches.reader) && fetches.begin();
+  compact(250);
+  await clock.advance(1100);
+  expect([mvcc.counts.compactedRows, [...readers].map((reader) => reader.hasEnded())]).toEqual([100, [true, false]]);
+  await clock.advance(2100);
+  expect(mvcc.compactionPending).toBe(false);
 });
 
 test("a compaction that must keep up with the writers does not wait for fetches", async () => {

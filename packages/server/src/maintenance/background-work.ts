@@ -31,12 +31,15 @@ export interface BackgroundParts {
 
 /** How long steps of compactions may follow each other before the event loop does other work. */
 const compactionSliceMs = 2;
+/** On a disk that clients keep busy, a batch is deleted after this time even if its rows are not fetched yet. */
+const fetchWaitMsMax = 1000;
 const quietMs = 60_000;
 
 export class BackgroundWork {
   readonly #parts: BackgroundParts;
   readonly #watchFetches = new Fetches({ flow: memberFlow });
-  readonly #compactionFetches = new Fetches({ flow: `${memberFlow} compaction` });
+  /** Those of the compaction's next batch. */
+  #compactionFetches = this.#newCompactionFetches();
   #syncing = false;
   #compacting = false;
   /** When the compaction under way began, and the rows removed before; undefined without one. */
@@ -76,9 +79,7 @@ export class BackgroundWork {
     if (this.#compacting || this.#stopped) return;
     this.#compacting = true;
     this.#compaction ??= this.#begunNow();
-    const slice = (): void => {
-      const fetches = this.#compactionFetches;
-      if (fetches.pending > 0) return fetches.whenDone(() => this.#parts.clock.setTimer(0, slice));
+    this.#parts.clock.setTimer(pauseMs, () => {
       this.#compacting = false;
       if (this.#stopped) return;
       // A step that met damage has left rows behind, so the compaction must not be finished. Nothing more is deleted from
@@ -88,8 +89,26 @@ export class BackgroundWork {
         this.#compaction = undefined;
         mvcc.close();
       }
+    });
+  }
+
+  #compactAfterFetches(): void {
+    const fetches = this.#compactionFetches;
+    const goOn = (): void => {
+      if (fetches !== this.#compactionFetches) return;
+      timer.cancel();
+      this.#compactionFetches = this.#newCompactionFetches();
+      this.#compacting = false;
+      this.#compactAfter(0);
     };
-    this.#parts.clock.setTimer(pauseMs, slice);
+    this.#compacting = true;
+    const timer = this.#parts.clock.setTimer(fetchWaitMsMax, goOn);
+    fetches.whenDone(goOn);
+  }
+
+  #newCompactionFetches(): Fetches {
+    const fetches: Fetches = new Fetches({ flow: "compaction", hasEnded: () => fetches !== this.#compactionFetches });
+    return fetches;
   }
 
   /**
@@ -111,12 +130,13 @@ export class BackgroundWork {
         this.#parts.compactionsEnded();
         return false;
       }
-      const isFetching = this.#compactionFetches.pending > 0;
-      if (next === "step" && !isFetching && clock.now() < endMs) continue;
+      if (this.#compactionFetches.pending > 0) {
+        this.#compactAfterFetches();
+        return true;
+      }
+      if (next === "step" && clock.now() < endMs) continue;
       // A smaller batch gets a shorter pause, so that as many rows go in a second.
-      this.#compactAfter(
-        next === "step" || isFetching ? 0 : Math.ceil((compactionSleepMs * rows) / compactionBatchLimit),
-      );
+      this.#compactAfter(next === "step" ? 0 : Math.ceil((compactionSleepMs * rows) / compactionBatchLimit));
       return true;
     }
   }

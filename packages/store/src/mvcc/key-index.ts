@@ -411,15 +411,17 @@ export class KeyIndex {
     return true;
   }
 
-  /** @internal Passes the rows that `dropHistory` will pass next, except those that end exactly at `atRevision`. */
+  /** @internal Passes the rows that `dropHistory` will pass next. */
   peekHistory(atRevision: number, entriesMax: number, onRow: (main: number, sub: number) => void): void {
     const history = this.#history;
-    const endId = Math.min(history.endId, history.firstId + entriesMax);
-    for (let id = history.firstId; id < endId; id++) {
+    let id = history.firstId;
+    // One more, because the first entry that ends at `atRevision` may have been compacted already.
+    for (let count = 0; count <= entriesMax && id < history.endId; count++) {
       const { main, sub, version, endMain, endSub, endsInTombstone } = history.read(id, this.#entry);
-      if (endMain >= atRevision) return;
+      if (endMain > atRevision) return;
       if (version > 0) onRow(main, sub);
-      if (endsInTombstone) onRow(endMain, endSub);
+      if (endsInTombstone && endMain < atRevision) onRow(endMain, endSub);
+      id = endMain < atRevision ? id + 1 : Math.max(id + 1, this.#compactedId);
     }
   }
 

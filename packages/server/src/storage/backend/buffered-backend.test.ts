@@ -84,10 +84,11 @@ test("a commit within an entry does not start a compaction's limit over", async 
 });
 
 test.each([
-  ["whenDurable", false],
-  ["whenDurableForWriters", true],
-])("after a commit that was awaited with %s, a compaction must keep up: %s", async (method, expected) => {
-  const { database, backend } = start();
+  ["whenDurable", 100e9, false],
+  ["whenDurable", 100e6, true],
+  ["whenDurableForWriters", 100e9, true],
+])("after %s with %d free bytes, a compaction must keep up: %s", async (method, freeBytes, expected) => {
+  const { database, backend } = start(Object.assign(new FakeDatabase(), { diskFreeBytes: () => freeBytes }));
   database.size = () => ({ sizeBytes: 8e9, sizeInUseBytes: 8e9 });
   const commit = async (index, wait) => {
     backend.putRecord(index, 0, false, bytes("v"));
@@ -99,6 +100,18 @@ test.each([
   await commit(1, (index) => backend[method](index));
   expect(backend.mustCompactionKeepUp).toBe(expected);
   await commit(2, () => backend.requestCommit());
+  expect(backend.mustCompactionKeepUp).toBe(false);
+});
+
+test("a compaction's own deletions do not count as writes that it must keep up with", async () => {
+  const { database, backend } = start();
+  database.size = () => ({ sizeBytes: 1e5, sizeInUseBytes: 1e5 });
+  backend.deletionsAllowed();
+  for (let main = 1; main <= 200; main++) backend.deleteRecord(main, 0, false);
+  backend.sealEntry(1, 1);
+  backend.requestCommit();
+  database.settle();
+  await turn();
   expect(backend.mustCompactionKeepUp).toBe(false);
 });
 

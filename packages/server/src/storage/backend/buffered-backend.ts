@@ -25,6 +25,7 @@ import { isTombstoneKey, readMain, readSub, writeRevisionKey } from "@etcd-ts/st
 import { type Committed, type Database, type DatabaseSize, type PinnedDatabase, tableNames } from "../../database.js";
 import type { Clock, Digest, Timer } from "../../env.js";
 import { readUint64, writeUint64 } from "../../uint64.js";
+import { operationHeaderBytes } from "./batch.js";
 import { DeletionLimit, deletionsThatFit } from "./deletion-limit.js";
 import { Generation, makePools } from "./generation.js";
 import { LongRows } from "./long-rows.js";
@@ -60,6 +61,11 @@ const defaults = { commitIntervalMs: 100, commitOperations: 10_000, commitBytes:
  * A large database waits for a share of its size instead, because each of its commits costs more.
  */
 const earlyCommit = { bytesMin: 2 << 20, share: 1 / 1024 };
+
+/** With less free space the WAL may be waiting for a commit to release its segments, and all writes with it. */
+const tightDiskBytes = 1 << 30;
+/** What the deletion of a record takes in a batch. Its key has 17 bytes, or 18 for a tombstone. */
+const deletionBytes = operationHeaderBytes + 18;
 
 const tables: ReadonlyMap<string, number> = new Map(tableNames.map((name, number) => [name, number]));
 const keyTable = tableOf("key");
@@ -504,10 +510,14 @@ export class BufferedBackend implements Backend {
       rewrittenBytes: (committed.writtenBytes ?? 0) - rowBytes,
       databaseBytes: committed.sizeBytes,
       dataBytes: committed.sizeInUseBytes,
-      rowBytes,
+      rowBytes: Math.max(0, rowBytes - deletedRecords * deletionBytes),
       filledShare: Math.max(this.#current.size / this.#bytesMax, this.#current.operations / this.#operationsMax),
-      isAwaited: this.#writersAwaitIndex > this.#durableIndex,
+      isAwaited: this.#writersAwaitIndex > this.#durableIndex || (this.#waiters.length > 0 && this.#isDiskTight()),
     });
+  }
+
+  #isDiskTight(): boolean {
+    return (this.#database.diskFreeBytes() ?? Number.POSITIVE_INFINITY) < tightDiskBytes;
   }
 
   #failed(error: Error): void {
