@@ -42,10 +42,11 @@ test.each([
 });
 
 test.each([
-  ["while they replicate", true, false, 0],
-  ["again when a new leader replaces them", true, true, 0],
-  ["together, when the first has to wait", false, false, 1],
-])("the rows of entries are fetched %s", (_name, isExpected, isReplaced, waits) => {
+  ["while they replicate", { isExpected: true }, 0, 20],
+  ["again when a new leader replaces them", { isExpected: true, isReplaced: true }, 0, 40],
+  ["together, when the first has to wait", {}, 1, 20],
+  ["together, for a watcher that comes after they were appended", { isExpected: true, isWatchedLater: true }, 1, 40],
+])("the rows of entries are fetched %s", (_name, { isExpected, isReplaced, isWatchedLater }, waits, looks) => {
   const store = new StoreFixture();
   for (let i = 0; i < 20; i++) store.put(`k${i}`, "");
   store.backend.commit();
@@ -76,12 +77,13 @@ test.each([
     index: index + 1 + i,
     term: 1,
     type: EntryType.normal,
-    data: encodeEntry({ header: { id: 7n }, put: { key: Buffer.from(`k${i}`), prevKv: true } }),
+    data: encodeEntry({ header: { id: 7n }, put: { key: Buffer.from(`k${i}`), prevKv: !isWatchedLater } }),
   }));
   const fetchAhead = vi.spyOn(store.machine, "fetchAhead");
   if (isReplaced) applier.expect(entries.map((entry) => ({ ...entry, data: undefined })));
   if (isExpected) applier.expect(entries);
   finishFetches();
+  if (isWatchedLater) store.mvcc.observePrevious(() => true);
   applier.enqueue(entries, () => {});
   let waited = 0;
   for (; !applier.isIdle; waited++) {
@@ -89,7 +91,7 @@ test.each([
     finishFetches();
     deferred.shift()!();
   }
-  expect([waited, fetched.size, fetchAhead.mock.calls.length]).toEqual([waits, 20, isReplaced ? 40 : 20]);
+  expect([waited, fetched.size, fetchAhead.mock.calls.length]).toEqual([waits, 20, looks]);
 });
 
 /** Each entry is a put that takes a millisecond. */

@@ -100,6 +100,7 @@ export class Applier {
   readonly #fetchesAhead = new Map<number, Fetches>();
   /** Appended entries whose rows are not fetched yet, because apply is too far behind them. */
   readonly #expected: Entry[] = [];
+  #refetchedAtIndex = 0;
   #index: number;
   #term: number;
   #confState: ConfState;
@@ -255,7 +256,10 @@ export class Applier {
           this.#fetchAhead(this.#batches);
           return this.#schedule(fetches);
         }
-        if (!this.#applyOrHalt(entry, units)) return this.#schedule();
+        if (!this.#applyOrHalt(entry, units)) {
+          if (this.#fetches.pending > 0) this.#fetchAheadAgain(entry);
+          return this.#schedule();
+        }
         if (this.#fetchesAhead.size > 0) this.#fetchesAhead.delete(entry.index);
         if (entry.type === EntryType.normal) units = this.#ports.machine.budgetLeft;
         units -= entryUnits + (entry.data?.length ?? 0) / 1024;
@@ -282,6 +286,17 @@ export class Applier {
         rows += this.#fetchesOf(entry).pending;
       }
     }
+  }
+
+  /**
+   * The entry needs rows that were not fetched ahead, as when a watcher has arrived or caught up since. The following entries
+   * probably do too, and would wait for the disk one after the other.
+   */
+  #fetchAheadAgain({ index }: Entry): void {
+    if (index === this.#refetchedAtIndex || this.#paused) return;
+    this.#refetchedAtIndex = index;
+    this.#fetchesAhead.clear();
+    this.#fetchAhead(this.#batches);
   }
 
   /** Raft hands over committed entries a megabyte at a time, so those alone would not reach far enough ahead. */
