@@ -20,6 +20,7 @@ export async function upgrade(cluster: Cluster): Promise<void> {
   const [first] = cluster.machines;
   for (const machine of cluster.members) {
     await loadControlPlane(machine);
+    await waitForNodes(machine);
     await cluster.step(`${machine.name} upgrades Kubernetes`, cluster.others(machine), () =>
       machine.run(machine === first ? applyCommand() : page.block("kubeadm upgrade node")),
     );
@@ -36,6 +37,11 @@ export async function upgrade(cluster: Cluster): Promise<void> {
   await expectHealthy(first);
 }
 
+/** kubeadm refuses to upgrade while a node is NotReady, as one is for some seconds after its API server was down for long. */
+function waitForNodes(machine: Machine): Promise<string> {
+  return waitFor("ready nodes", () => machine.run("kubectl wait nodes --all --for=condition=Ready --timeout=10s"));
+}
+
 /** The new image has no etcd, so kubeadm puts the earlier manifest back. */
 export async function failUpgrade(cluster: Cluster): Promise<void> {
   await cluster.ensure({ size: 3, etcd: "etcd-ts" });
@@ -43,6 +49,7 @@ export async function failUpgrade(cluster: Cluster): Promise<void> {
   await loadControlPlane(machine);
   await machine.run(`ctr --namespace=k8s.io images tag --force ${pauseImage} ${brokenRelease}`);
   await configure(cluster, brokenRelease);
+  await waitForNodes(machine);
   // By default, kubeadm waits five minutes for the new pod.
   const timeouts = { upgradeManifests: "1m" };
   machine.write(
