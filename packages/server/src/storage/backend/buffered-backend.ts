@@ -147,7 +147,7 @@ export class BufferedBackend implements Backend {
     });
   }
 
-  /** @internal As `whenDurable`, for a caller that holds writers back meanwhile. A compaction then keeps its commits short. */
+  /** @internal As `whenDurable`, for a caller that holds writers back meanwhile. A compaction must then keep up with them. */
   whenDurableForWriters(index: number): Promise<void> {
     this.#writersAwaitIndex = Math.max(this.#writersAwaitIndex, index);
     return this.whenDurable(index);
