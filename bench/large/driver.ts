@@ -132,16 +132,26 @@ export interface MixedLoad {
 /** Continues from one load to the next, so that none reads just the keys that the one before has brought into memory. */
 let mixedUpdates = 0;
 
+const madeValues = new Map<Dataset, readonly Buffer[]>();
+
+/** They are made once, since making a pod costs as much as storing it. They repeat too seldom to compress any better. */
+function updateValues(data: Dataset): readonly Buffer[] {
+  const values = madeValues.get(data) ?? Array.from({ length: 4000 }, (_, number) => data.record(number, 2).value);
+  madeValues.set(data, values);
+  return values;
+}
+
 /**
  * 1,000 updates and 1,000 gets a second all over the keys, a watch with previous values, a list of 20,000 keys every 5 s
  * and a compaction every 14 s.
  */
 export function mixedLoad(endpoints: string, data: Dataset, { count, share, goesOn }: MixedLoad): Promise<Driven> {
   const rate = Math.ceil(1000 * share);
+  const values = updateValues(data);
   function* records(): Generator<Pod> {
     for (let sent = 0; goesOn(sent / rate); sent++) {
       const i = mixedUpdates++;
-      yield data.record((i * 1_000_003) % count, 2);
+      yield { key: data.key((i * 1_000_003) % count), value: values[i % values.length] as Buffer };
       yield { key: data.key((i * 7_368_787 + 1) % count), value: Buffer.alloc(0) };
     }
   }
