@@ -5,7 +5,7 @@ import { bytes, encodeEntry, StoreFixture } from "./testing/store-fixture.js";
 import { startReadTxn } from "./txn/read-txn.js";
 import { WatchHub } from "./watch/watch-hub.js";
 
-const keyCount = 200;
+const keyCount = 600;
 const keyOf = (number) => `k${String(number).padStart(3, "0")}`;
 const all = { key: bytes("k"), rangeEnd: bytes("l") };
 const one = { key: bytes(keyOf(7)) };
@@ -79,9 +79,9 @@ function coldStore() {
 
 test.each([
   ["all keys", {}, keyCount],
-  ["a page", { limit: 70 }, 70],
-  ["a page that ends with a fetch", { limit: 64 }, 64],
-  ["the last keys", { limit: 70, sortOrder: 2 }, 70],
+  ["a page", { limit: 270 }, 270],
+  ["a page that ends with a fetch", { limit: 256 }, 256],
+  ["the last keys", { limit: 270, sortOrder: 2 }, 270],
   ["the newest keys", { limit: 3, sortOrder: 2, sortTarget: 3 }, 3],
   ["keys by value", { limit: 5, sortOrder: 1, sortTarget: 4 }, keyCount],
   ["keys only", { keysOnly: true }, 0],
@@ -89,7 +89,7 @@ test.each([
   const { store, disk, read } = coldStore();
   const request = createRangeRequest({ ...all, ...more });
   const result = structuredClone(read(store.mvcc.startRange(request)));
-  expect([disk.blocked, disk.fetched.size, disk.rounds]).toEqual([0, rows, Math.ceil(rows / 64)]);
+  expect([disk.blocked, disk.fetched.size, disk.rounds]).toEqual([0, rows, Math.ceil(rows / 256)]);
   expect(result).toEqual(store.mvcc.range(request));
 });
 
@@ -111,7 +111,7 @@ test("a range is whole if the file changes between warm and cold all the time", 
   const { store, read } = coldStore();
   let looks = 0;
   store.backend.isCold = () => looks++ % 7 > 4;
-  for (const limit of [0, 1, 5, 69, 70, 199]) {
+  for (const limit of [0, 1, 5, 69, 70, 257, 599]) {
     const request = createRangeRequest({ ...all, limit });
     expect(structuredClone(read(store.mvcc.startRange(request)))).toEqual(store.mvcc.range(request));
   }

@@ -78,7 +78,8 @@ export class LongReads {
     keptBytes = 0,
   ): () => void {
     let isOver = false;
-    const fetches = new Fetches({ flow, hasEnded: () => isOver });
+    // The gets of the flow must not wait behind the many rows of its ranges.
+    const fetches = new Fetches({ flow: `ranges of ${flow}`, hasEnded: () => isOver });
     const first = stepOf(read, this.#waiting.depthOf(flow) === 0 ? sliceUnits : contendedUnits, fetches);
     if (first !== undefined || this.#waiting.rejects(flow)) {
       isOver = true;

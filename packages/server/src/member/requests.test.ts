@@ -185,12 +185,12 @@ test("a get's fetch is in its flow, and ends with its call", () => {
   expect(readers[0].hasEnded()).toBe(true);
 });
 
-test("a long read's fetches are in its flow, and end with its call", () => {
+test("a long read's fetches take turns with the gets of its flow, and end with its call", () => {
   const readers = [];
   const sliced = { keptBytes: 0, step: (_units, fetches) => void readers.push(fetches.reader), cancel: () => {} };
   const read = { ...anyGet, type: "Range", start: () => sliced } as never;
   requests.readLong(Object.assign(requester, { flow: "alice" }), read, expect.unreachable);
-  expect([readers[0].flow, readers[0].hasEnded()]).toEqual(["alice", false]);
+  expect([readers[0].flow, readers[0].hasEnded()]).toEqual(["ranges of alice", false]);
   requester.cancel();
   expect(readers[0].hasEnded()).toBe(true);
 });

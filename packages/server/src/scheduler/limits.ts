@@ -11,6 +11,11 @@ export const iterationBudgetMs = 2;
 export const busyShare = 0.5;
 /** No scheduled work begins once that of an iteration has taken this long. */
 export const iterationMsMax = 30;
+/**
+ * Long reads may use the rest of `busyShare` up to this time. On an overloaded machine an iteration takes hundreds of
+ * milliseconds, and a list would otherwise outlast its deadline or the history.
+ */
+export const bulkIterationMsMax = 100;
 /** Milliseconds of work that a flow gets before the next flow of the same queue is served. */
 export const quantumMs = 0.25;
 

@@ -79,6 +79,28 @@ describe("the scheduler", () => {
     expect(iterate()).toBe(2);
   });
 
+  test.each([
+    [40, 20],
+    [120, 60],
+    [1000, 100],
+  ])("after %i ms of unscheduled work gives long reads %i ms", (busyMs, expectedMs) => {
+    keepBusy("bulk", "list", 1);
+    spend("writes", busyMs);
+    expect(iterate()).toBe(expectedMs);
+  });
+
+  test("takes the further time of long reads from no other queue, and does not hold it against them", () => {
+    keepBusy("bulk", "list", 1);
+    keepBusy("watch-sync", "watch", 1);
+    for (let i = 0; i < 10; i++) {
+      spend("writes", 200);
+      iterate();
+    }
+    expect([usedMs["list"], usedMs["watch"]]).toEqual([850, 150]);
+    for (let i = 0; i < 10; i++) iterate();
+    expect([usedMs["list"], usedMs["watch"]]).toEqual([860, 160]);
+  });
+
   test("limits gets too in a long iteration", () => {
     keepBusy("gets", "gets", 1);
     spend("writes", 1000);

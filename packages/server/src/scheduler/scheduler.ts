@@ -5,10 +5,12 @@
  * Raft, apply, lease renewals and gets from memory are not scheduled: they run as they arrive, ahead of the queues.
  */
 
+import { assert } from "@etcd-ts/api";
 import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import { FairQueue, type Flow, memberFlow } from "./fair-queue.js";
 import {
+  bulkIterationMsMax,
   busyShare,
   iterationBudgetMs,
   iterationMsMax,
@@ -51,6 +53,7 @@ export class Scheduler {
   readonly queueBytesMax: number | undefined;
   readonly #clock: SchedulerClock;
   readonly #lanes: Lane[] = [];
+  readonly #bulk: Lane;
   /** Since the queues were last served, which may be many iterations ago: a callback for each would slow short reads. */
   #usedMs = 0;
   #virtualMs = 0;
@@ -71,6 +74,7 @@ export class Scheduler {
       this.#addQueue(name, new FairQueue(name, clock, metrics, queueBytesMax)),
     ]);
     this.queues = Object.fromEntries(queues);
+    this.#bulk = this.#lanes[names.indexOf("bulk")] as Lane;
     schedulers.set(clock, this);
   }
 
@@ -123,19 +127,28 @@ export class Scheduler {
     try {
       for (let lane = this.#next(); lane !== undefined; lane = this.#next()) {
         if (this.#usedMs >= this.#budgetMs || takenMs >= iterationMsMax) break;
-        const queued = lane.waiting.shift();
-        if (queued === undefined) break;
         this.#virtualMs = lane.virtualMs;
-        const costMs = this.#timed(lane, queued.item);
+        const costMs = this.#serveOne(lane);
         takenMs += costMs;
-        lane.waiting.charge(queued.flow, costMs);
         lane.virtualMs += costMs / lane.weight;
       }
+      // No other queue could have had this time, so it does not count against the share of later iterations.
+      const bulkMsMax = Math.min(busyShare * waitedMs, bulkIterationMsMax);
+      while (takenMs < bulkMsMax && this.#bulk.waiting.depth > 0) takenMs += this.#serveOne(this.#bulk);
     } finally {
       this.#isDue = false;
       if (this.#usedMs >= iterationBudgetMs || this.#next() !== undefined) this.#wake();
     }
   };
+
+  /** Returns what the work has cost. */
+  #serveOne(lane: Lane): number {
+    const queued = lane.waiting.shift();
+    assert(queued !== undefined, "only a queue with work is served");
+    const costMs = this.#timed(lane, queued.item);
+    lane.waiting.charge(queued.flow, costMs);
+    return costMs;
+  }
 
   #next(): Lane | undefined {
     let next: Lane | undefined;

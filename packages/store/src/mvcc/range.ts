@@ -227,8 +227,8 @@ export function* visitLive(
   }
 }
 
-/** How many records a range fetches at once. Other readers' fetches wait behind them. */
-const fetchedAhead = 64;
+/** How many records a range fetches at once. It waits at least one event-loop iteration for each such part. */
+const fetchedAhead = 256;
 
 /** As `visitLive`, for a visitor that reads the records of at most `count` keys. They are fetched before it gets them. */
 export function* visitRecords(

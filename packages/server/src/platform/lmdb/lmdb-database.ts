@@ -36,6 +36,7 @@ import { keyTable, type StampedDatabase } from "../../storage/checksums/verify-t
 import { workerFile } from "../bundled-file.js";
 import { callOffLoop, offLoopCalls, unlessMissing } from "../disk/file-calls.js";
 import { CommitThread } from "./commit-thread.js";
+import { FetchSize } from "./fetch-size.js";
 import { FetchThreads } from "./fetch-threads.js";
 import { checkSpace, commitBatch, diskFreeBytes, type TableStats } from "./lmdb-commit.js";
 import { databaseError } from "./lmdb-errors.js";
@@ -262,12 +263,14 @@ class LmdbDatabase implements RawLmdb {
     const path = join(this.#directory, dataFile);
     const pageCache = new PageCache(path, () => this.#guard.fileBytes, memoryLimitBytes);
     const fetchThreads = new FetchThreads({ path, table: blockTableNames[blocksTable] as string });
+    const size = new FetchSize();
     this.#pageCache = pageCache;
     this.#fetchThreads = fetchThreads;
     this.prefetcher = {
       // Other work needs Node's thread pool too.
       threads: Math.max(1, Math.min(prefetchThreadsMax, (Number(process.env["UV_THREADPOOL_SIZE"]) || 4) - 1)),
       isCold: () => pageCache.isCold,
+      batchBlocksMax: () => size.blocksMax,
       prefetch: async (table, keys) => {
         this.#guard.check();
         pageCache.countFetch(keys.length);
@@ -276,7 +279,7 @@ class LmdbDatabase implements RawLmdb {
         // Each thread reserves address space, and V8 aborts when it gets none.
         if (this.#hasAddressLimit) return pageCache.yieldTo(touch());
         const read = pageCache.isMissing ? fetchThreads.fetch(keys) : undefined;
-        await pageCache.yieldTo(read ?? fetchThreads.fetchOnPool(keys, touch));
+        await size.follow(keys.length, pageCache.yieldTo(read ?? fetchThreads.fetchOnPool(keys, touch)));
       },
     };
     pageCache.check();

@@ -6,12 +6,15 @@ const apply = { flow: undefined };
 const settle = () => new Promise(setImmediate);
 
 /** A fetcher with three threads. `running` holds the batches under way, oldest first. */
-function setUp() {
+function setUp(batchBlocksMax = undefined) {
   const idOf = new Map(Array.from({ length: 1000 }, (_, id) => [blockKey(id).join(), id]));
   const running: { ids: number[]; end: () => void }[] = [];
   const prefetch = (_table, keys) =>
     new Promise<void>((end) => running.push({ ids: keys.map((key) => idOf.get(key.join())), end }));
-  const fetcher = new BlockFetcher({ threads: 3, isCold: () => true, prefetch }, { nextId: 1000, rememberedMax: 8 });
+  const fetcher = new BlockFetcher(
+    { threads: 3, isCold: () => true, prefetch, batchBlocksMax },
+    { nextId: 1000, rememberedMax: 8 },
+  );
   const request = async (reader, first, count = 1) => {
     for (let id = first; id < first + count; id++) void fetcher.fetch(id, reader);
     await settle();
@@ -30,6 +33,15 @@ test("a flow's block does not wait for the backlog of another", async () => {
   await request({ flow: "getter" }, 499);
   await endOldest();
   expect(reading()).toEqual(expect.arrayContaining([900, 499]));
+});
+
+test("a batch has as many blocks as the database allows at that time", async () => {
+  let allowed = 32;
+  const { running, request, endOldest } = setUp(() => allowed);
+  await request({ flow: "lister" }, 0, 500);
+  allowed = 128;
+  await endOldest();
+  expect(running.map(({ ids }) => ids.length)).toEqual([32, 32, 128]);
 });
 
 test("a stream of apply's fetches leaves a thread to reads", async () => {

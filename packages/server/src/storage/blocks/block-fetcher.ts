@@ -19,10 +19,11 @@ export interface Prefetcher {
   prefetch(table: number, keys: readonly Uint8Array[]): Promise<void>;
   /** How many calls of `prefetch` may be under way. */
   readonly threads: number;
+  /** How many values one call should take at most. */
+  batchBlocksMax?(): number;
 }
 
-/** A thread gets one batch in each event-loop iteration at most, but the first block of a batch waits for its last. */
-const batchBlocksMax = 32;
+const defaultBatchBlocksMax = 32;
 /** A thread is kept for apply until other readers have had so many batches in a row. */
 const applyActiveBatches = 16;
 
@@ -119,6 +120,7 @@ export class BlockFetcher {
   }
 
   #fill(lane: Lane, threadsMax: number): void {
+    const batchBlocksMax = this.#raw.batchBlocksMax?.() ?? defaultBatchBlocksMax;
     const idleThreads = this.#raw.threads - this.#batches.size;
     for (let idle = Math.min(idleThreads, threadsMax - lane.batches); idle > 0 && lane.queue.depth > 0; idle--) {
       const batch = this.#take(lane, Math.min(batchBlocksMax, Math.ceil(lane.queue.depth / idle)));
