@@ -20,7 +20,9 @@ function setUp(parts = {}) {
     quarantine: { hasFailedChecksum: false },
     deletionsAllowed: () => Number.POSITIVE_INFINITY,
     mustKeepUp: () => false,
-    compactionsEnded: () => {},
+    resetCompactionLag: () => {},
+    dataBytes: () => 0,
+    hasRoomFor: () => true,
     diskFreeBytes: () => undefined,
     compactionBatchLimit: 100,
     compactionSleepMs: 10,
@@ -37,7 +39,7 @@ function setUp(parts = {}) {
     mvcc.compact(mvcc.currentRevision());
     work.compact();
   };
-  return { backend, clock, mvcc, compact };
+  return { backend, clock, mvcc, work, compact };
 }
 
 /** `blocked` counts the rows that were deleted without a fetch, which the commit would have to read from the disk. */
@@ -160,7 +162,7 @@ test("a compaction takes the batches that fit on the disk, with shorter pauses",
 
 test("the backend is told when the last of the queued compactions has ended", async () => {
   const endedAfter = [];
-  const { clock, mvcc, compact } = setUp({ compactionsEnded: () => endedAfter.push(mvcc.counts.compactedRows) });
+  const { clock, mvcc, compact } = setUp({ resetCompactionLag: () => endedAfter.push(mvcc.counts.compactedRows) });
   compact(250);
   compact(150);
   await clock.advance(1000);
@@ -182,4 +184,41 @@ test("a compaction that waits for room says so once a minute, and one that waits
   disk.allowed = 100;
   await clock.advance(10);
   expect(mvcc.counts.compactions).toBe(1);
+});
+
+/** A member with 8 GB, whose timers are 60 ms late while `load.isHigh`. */
+function setUpOverloaded(parts = {}) {
+  const made = setUp({ dataBytes: () => 8e9, ...parts });
+  const load = { isHigh: true };
+  const setTimer = made.clock.setTimer.bind(made.clock);
+  made.clock.setTimer = (delayMs, callback) => setTimer(delayMs + (load.isHigh ? 60 : 0), callback);
+  made.compact(450);
+  return { ...made, load };
+}
+
+test("the compaction of a large database waits while the member is overloaded, and does not count as lagging", async () => {
+  const resetCompactionLag = vi.fn();
+  const { clock, mvcc, load } = setUpOverloaded({ resetCompactionLag });
+  await clock.advance(5000);
+  expect(mvcc.counts.compactedRows).toBe(0);
+  expect(resetCompactionLag).toHaveBeenCalled();
+  load.isHigh = false;
+  await clock.advance(1500);
+  expect([mvcc.counts.compactedRows, mvcc.compactionPending]).toEqual([450, false]);
+});
+
+test("an overloaded member compacts if writers wait for that", async () => {
+  const { clock, mvcc } = setUpOverloaded({ mustKeepUp: () => true });
+  await clock.advance(1000);
+  expect(mvcc.counts.compactedRows).toBe(450);
+});
+
+test("an overloaded member compacts for a client that waits, and lets the next compaction wait again", async () => {
+  const { clock, mvcc, work, compact } = setUpOverloaded();
+  work.compact(true);
+  await clock.advance(1000);
+  expect(mvcc.counts.compactedRows).toBe(450);
+  compact(10);
+  await clock.advance(1000);
+  expect(mvcc.counts.compactedRows).toBe(450);
 });

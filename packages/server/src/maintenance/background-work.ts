@@ -8,8 +8,9 @@ import { memberFlow } from "../scheduler/fair-queue.js";
 import { queueOf, runSlices } from "../scheduler/slices.js";
 import { compactionFreeBytesMin } from "../storage/backend/commit-room.js";
 import { isDamage } from "../storage/checksums/damage.js";
+import { CompactionDelay, type DelayPorts } from "./compaction-delay.js";
 
-export interface BackgroundParts {
+export interface BackgroundParts extends Omit<DelayPorts, "now"> {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly watchHub: WatchHub;
@@ -22,7 +23,8 @@ export interface BackgroundParts {
   deletionsAllowed(): number;
   /** Whether the compaction is so far behind that writers must wait for it. */
   mustKeepUp(): boolean;
-  compactionsEnded(): void;
+  /** No compaction is left, or it waits on purpose. It has then not fallen behind the writers. */
+  resetCompactionLag(): void;
   diskFreeBytes(): number | undefined;
   /** Rows of one batch of a compaction, and the pause between batches, so that requests come in between. */
   readonly compactionBatchLimit: number;
@@ -33,6 +35,8 @@ export interface BackgroundParts {
 const compactionSliceMs = 2;
 /** On a disk that clients keep busy, a batch is deleted after this time even if its rows are not fetched yet. */
 const fetchWaitMsMax = 1000;
+/** How often a compaction that waits for a calmer time looks at the load. */
+const delayPollMs = 20;
 const quietMs = 60_000;
 
 export class BackgroundWork {
@@ -40,6 +44,7 @@ export class BackgroundWork {
   readonly #watchFetches = new Fetches({ flow: memberFlow });
   /** Those of the compaction's next batch. */
   #compactionFetches = this.#newCompactionFetches();
+  readonly #delay: CompactionDelay;
   #syncing = false;
   #compacting = false;
   /** When the compaction under way began, and the rows removed before; undefined without one. */
@@ -49,6 +54,7 @@ export class BackgroundWork {
 
   constructor(parts: BackgroundParts) {
     this.#parts = parts;
+    this.#delay = new CompactionDelay({ ...parts, now: () => parts.clock.now() });
     parts.watchHub.fetchWith(this.#watchFetches);
     // Fetches take turns with clients' reads, so a compaction that waited for them could fall behind without a limit.
     parts.mvcc.compactionFetches = () => (parts.mustKeepUp() ? undefined : this.#compactionFetches);
@@ -70,8 +76,9 @@ export class BackgroundWork {
     this.#watchFetches.whenDone(() => queueOf(clock, "watch-sync").defer(step));
   }
 
-  /** A compaction was accepted. */
-  compact(): void {
+  /** A compaction was accepted. `isAwaited`: a client waits until its rows are deleted. */
+  compact(isAwaited = false): void {
+    if (isAwaited) this.#delay.awaited();
     this.#compactAfter(this.#parts.compactionSleepMs);
   }
 
@@ -79,14 +86,21 @@ export class BackgroundWork {
     if (this.#compacting || this.#stopped) return;
     this.#compacting = true;
     this.#compaction ??= this.#begunNow();
-    this.#parts.clock.setTimer(pauseMs, () => {
+    const { clock } = this.#parts;
+    const dueMs = clock.now() + pauseMs;
+    clock.setTimer(pauseMs, () => {
       this.#compacting = false;
       if (this.#stopped) return;
+      if (this.#delay.shouldWait(clock.now() - dueMs) && !this.#parts.mustKeepUp()) {
+        this.#parts.resetCompactionLag();
+        return this.#compactAfter(delayPollMs);
+      }
       // A step that met damage has left rows behind, so the compaction must not be finished. Nothing more is deleted from
       // a damaged database.
       const { quarantine, mvcc } = this.#parts;
       if (quarantine.hasFailedChecksum || untilDamage(() => this.#compactionSlice()) === undefined) {
         this.#compaction = undefined;
+        this.#delay.compactionsEnded();
         mvcc.close();
       }
     });
@@ -127,7 +141,8 @@ export class BackgroundWork {
       }
       const next = this.#compactionStep(rows);
       if (next === "nothing") {
-        this.#parts.compactionsEnded();
+        this.#parts.resetCompactionLag();
+        this.#delay.compactionsEnded();
         return false;
       }
       if (this.#compactionFetches.pending > 0) {

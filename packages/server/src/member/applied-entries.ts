@@ -40,7 +40,8 @@ export class AppliedEntries {
     if (outcome.kind === "compaction") this.#ports.database.updateCheckpoint();
     if (this.#parts.mvcc.compactionPending) {
       this.#excess.compacting(this.#parts.machine.applied.index);
-      this.#ports.background.compact();
+      const isAwaited = outcome.kind === "compaction" ? outcome.physical : hasCompletion(outcome);
+      this.#ports.background.compact(isAwaited);
     }
     const isOverQuota = outcome.kind === "refused" && outcome.reason === "noSpace";
     if (isOverQuota && this.#needsAlarm(id)) this.#settleAfterAlarm(id, outcome);
@@ -63,4 +64,9 @@ export class AppliedEntries {
     }
     this.#ports.ownRequests.raiseNoSpace(() => this.#ports.consensus.settle(id, outcome));
   }
+}
+
+/** A physical compaction that is refused still waits for those before it. */
+function hasCompletion(outcome: Outcome): boolean {
+  return outcome.kind === "refused" && outcome.completion !== undefined;
 }

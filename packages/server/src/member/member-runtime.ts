@@ -114,7 +114,12 @@ export class MemberRuntime {
       quarantine: this.quarantine,
       deletionsAllowed: () => this.database.backend.deletionsAllowed(),
       mustKeepUp: () => this.database.backend.mustCompactionKeepUp,
-      compactionsEnded: () => this.database.backend.compactionsEnded(),
+      resetCompactionLag: () => this.database.backend.resetCompactionLag(),
+      dataBytes: () => this.database.backend.dataBytes(),
+      hasRoomFor: (bytes) =>
+        parts.quota.fits(this.database.backend, bytes) &&
+        this.#memoryQuota?.isNearlyExceeded !== true &&
+        (this.database.database.diskFreeBytes() ?? Number.POSITIVE_INFINITY) > bytes,
       diskFreeBytes: () => this.database.database.diskFreeBytes(),
     });
     this.slow = makeSlowRequests(parts, (index) => this.consensus.stagesOf(index));

@@ -203,9 +203,9 @@ export class BufferedBackend implements Backend {
     return this.#deletions.mustKeepUp;
   }
 
-  /** @internal To be called when no compaction is left to do. */
-  compactionsEnded(): void {
-    this.#deletions.compactionsEnded();
+  /** @internal To be called when no compaction is left to do, or when it waits on purpose. */
+  resetCompactionLag(): void {
+    this.#deletions.resetLag();
   }
 
   /** Resolves when `isCongested` is false, or a commit failed. */

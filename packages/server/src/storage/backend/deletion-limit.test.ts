@@ -65,7 +65,7 @@ test("the puts get ahead of a slow compaction only by a 64th of the database", (
   };
   // What is written before a compaction does not count, and what is written during its pauses does.
   expect([takenAfter(0, 0, 0), takenAfter(200, 0), takenAfter(0), takenAfter(0, 0)]).toEqual([200, 200, 6000, 6000]);
-  limit.compactionsEnded();
+  limit.resetLag();
   expect(takenAfter(200, 0, 0)).toBe(200);
 });
 

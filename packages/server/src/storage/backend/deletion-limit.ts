@@ -83,7 +83,7 @@ export class DeletionLimit {
     this.#mustKeepUp = isAwaited || (this.#lagBytes ?? 0) >= dataBytes * lagShareMax;
   }
 
-  compactionsEnded(): void {
+  resetLag(): void {
     this.#lagBytes = undefined;
   }
 }
