@@ -10,7 +10,7 @@ import { compactionFreeBytesMin } from "../storage/backend/commit-room.js";
 import { isDamage } from "../storage/checksums/damage.js";
 import { CompactionDelay, type DelayPorts } from "./compaction-delay.js";
 
-export interface BackgroundParts extends Omit<DelayPorts, "now"> {
+export interface BackgroundParts extends DelayPorts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly watchHub: WatchHub;
@@ -54,7 +54,7 @@ export class BackgroundWork {
 
   constructor(parts: BackgroundParts) {
     this.#parts = parts;
-    this.#delay = new CompactionDelay({ ...parts, now: () => parts.clock.now() });
+    this.#delay = new CompactionDelay(parts);
     parts.watchHub.fetchWith(this.#watchFetches);
     // Fetches take turns with clients' reads, so a compaction that waited for them could fall behind without a limit.
     parts.mvcc.compactionFetches = () => (parts.mustKeepUp() ? undefined : this.#compactionFetches);
@@ -62,6 +62,7 @@ export class BackgroundWork {
 
   stop(): void {
     this.#stopped = true;
+    this.#delay.compactionsEnded();
   }
 
   /** Watchers are behind. */
@@ -82,6 +83,11 @@ export class BackgroundWork {
     this.#compactAfter(this.#parts.compactionSleepMs);
   }
 
+  /** See `CompactionDelay.finish`. */
+  finishDelayedCompactions(): Promise<void> | undefined {
+    return this.#delay.finish();
+  }
+
   #compactAfter(pauseMs: number): void {
     if (this.#compacting || this.#stopped) return;
     this.#compacting = true;
@@ -91,7 +97,7 @@ export class BackgroundWork {
     clock.setTimer(pauseMs, () => {
       this.#compacting = false;
       if (this.#stopped) return;
-      if (this.#delay.shouldWait(clock.now() - dueMs) && !this.#parts.mustKeepUp()) {
+      if (!this.#parts.mustKeepUp() && this.#delay.shouldWait(clock.now() - dueMs)) {
         this.#parts.resetCompactionLag();
         return this.#compactAfter(delayPollMs);
       }

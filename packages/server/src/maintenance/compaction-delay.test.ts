@@ -1,4 +1,5 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { FakeClock } from "../peers/testing/fake-clock.js";
 import { CompactionDelay } from "./compaction-delay.js";
 
 const gibibyte = 2 ** 30;
@@ -7,22 +8,26 @@ const late = 50;
 /** The compactions have begun at time 0, on a member that was calm then. */
 function setUp(dataBytes = 16 * gibibyte) {
   const state = { nowMs: 0, dataBytes, roomBytes: Number.POSITIVE_INFINITY };
+  const timers = new FakeClock();
+  const log = vi.fn();
   const delay = new CompactionDelay({
-    now: () => state.nowMs,
+    clock: { now: () => state.nowMs, setTimer: (ms, callback) => timers.setTimer(ms, callback) },
+    logger: { log },
     dataBytes: () => state.dataBytes,
     hasRoomFor: (bytes) => bytes <= state.roomBytes,
   });
   expect(delay.shouldWait(late - 1)).toBe(false);
-  return { state, delay };
+  return { state, delay, timers, log };
 }
 
-test("a compaction waits until no timer has been late for a second", () => {
-  const { state, delay } = setUp();
+test("a compaction waits until no timer has been late for a second, and says so once", () => {
+  const { state, delay, log } = setUp();
   expect(delay.shouldWait(late)).toBe(true);
   state.nowMs = 999;
   expect(delay.shouldWait(0)).toBe(true);
   state.nowMs = 1000;
   expect(delay.shouldWait(0)).toBe(false);
+  expect(log).toHaveBeenCalledOnce();
 });
 
 test("the compaction of a small database never waits", () => {
@@ -31,8 +36,8 @@ test("the compaction of a small database never waits", () => {
 
 test.each([
   [0, 1],
-  [150, 0.5],
-  [225, 0.25],
+  [60, 0.5],
+  [90, 0.25],
 ])("after %i s it waits only while 16 GiB have grown by less than %d GiB", (seconds, growth) => {
   const { state, delay } = setUp();
   state.nowMs = seconds * 1000;
@@ -42,9 +47,9 @@ test.each([
   expect(delay.shouldWait(late)).toBe(false);
 });
 
-test("after five minutes it waits no more, although the data have shrunk, but the next one does", () => {
+test("after two minutes it waits no more, although the data have shrunk, but the next one does", () => {
   const { state, delay } = setUp();
-  state.nowMs = 300_000;
+  state.nowMs = 120_000;
   state.dataBytes -= gibibyte;
   expect(delay.shouldWait(late)).toBe(false);
   delay.compactionsEnded();
@@ -65,4 +70,24 @@ test("it does not wait while a client waits for it", () => {
   expect(delay.shouldWait(late)).toBe(false);
   delay.compactionsEnded();
   expect(delay.shouldWait(late)).toBe(true);
+});
+
+test("a defragmentation does not wait for a compaction that has not waited, and keeps it from waiting", () => {
+  const { delay } = setUp();
+  expect([delay.finish(), delay.shouldWait(late)]).toEqual([undefined, false]);
+});
+
+test.each([
+  ["until it ends", ({ delay }) => delay.compactionsEnded()],
+  ["for a minute at most", ({ timers }) => timers.advance(1)],
+])("a defragmentation waits for a compaction that has waited %s", async (_name, end) => {
+  const { delay, timers } = setUp();
+  delay.shouldWait(late);
+  const resolved = vi.fn();
+  void delay.finish().then(resolved);
+  await timers.advance(59_999);
+  expect([resolved.mock.calls.length, delay.shouldWait(late)]).toEqual([0, false]);
+  await end({ delay, timers });
+  await timers.advance(0);
+  expect(resolved).toHaveBeenCalledOnce();
 });

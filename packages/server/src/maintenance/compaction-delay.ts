@@ -1,13 +1,15 @@
 /**
- * Lets the compactions of a large database wait while the member is short of CPU time, as it is after a start or while it
- * serves the clients of a member that is down. They would take a good part of that time, and no client waits for them.
+ * Lets the compactions of a large database wait while the member is short of CPU time, as when it serves the clients of a
+ * member that is down. They would take a good part of that time, and no client waits for them.
  *
- * Meanwhile the data may grow by a limited amount. That limit falls to nothing within some minutes, so a member that stays
- * overloaded catches up gradually.
+ * Meanwhile the data may grow by a limited amount, which falls to nothing over the time that they may wait.
  */
 
+import type { Clock, Logger } from "../env.js";
+
 export interface DelayPorts {
-  now(): number;
+  readonly clock: Pick<Clock, "now" | "setTimer">;
+  readonly logger: Logger;
   /** The size of all rows. */
   dataBytes(): number;
   /** Whether the data can grow by so much without coming near a quota or filling the disk. */
@@ -17,39 +19,77 @@ export interface DelayPorts {
 /** The compactions of a smaller database cost too little to matter. */
 const dataBytesMin = 1 << 30;
 const growthShareMax = 1 / 16;
-const delayMsMax = 300_000;
+/** Members cannot compare their hashes during a compaction, so this is well below Kubernetes' interval of five minutes. */
+const delayMsMax = 120_000;
 /** The member counts as overloaded for `forMs` after a timer has been `lateMs` late. */
 const overload = { lateMs: 50, forMs: 1000 };
+/** A long read or a full disk can hold up a compaction, and must not hold up a defragmentation for ever. */
+const finishMsMax = 60_000;
+
+/** The compactions from when one is accepted until none is left. */
+interface Compactions {
+  readonly beganMs: number;
+  readonly dataBytes: number;
+  hasWaited: boolean;
+  isAwaited: boolean;
+  readonly whenEnded: (() => void)[];
+}
 
 export class CompactionDelay {
   readonly #ports: DelayPorts;
   #overloadedUntilMs = Number.NEGATIVE_INFINITY;
-  /** The state when the compactions under way began; undefined while there is none. */
-  #began: { readonly atMs: number; readonly dataBytes: number } | undefined;
-  #isAwaited = false;
+  #compactions: Compactions | undefined;
 
   constructor(ports: DelayPorts) {
     this.#ports = ports;
   }
 
-  /** To be called before each batch, with the time by which its timer was late. */
+  /** To be called before each batch. `lateMs`: by how much its timer was late. */
   shouldWait(lateMs: number): boolean {
-    const nowMs = this.#ports.now();
+    const { clock, logger, hasRoomFor } = this.#ports;
+    const nowMs = clock.now();
     const dataBytes = this.#ports.dataBytes();
-    this.#began ??= { atMs: nowMs, dataBytes };
+    const compactions = this.#current();
     if (lateMs >= overload.lateMs) this.#overloadedUntilMs = nowMs + overload.forMs;
-    if (nowMs >= this.#overloadedUntilMs || this.#isAwaited || dataBytes < dataBytesMin) return false;
-    const growthMax = this.#began.dataBytes * growthShareMax * (1 - (nowMs - this.#began.atMs) / delayMsMax);
-    return growthMax > 0 && dataBytes - this.#began.dataBytes < growthMax && this.#ports.hasRoomFor(2 * growthMax);
+    if (nowMs >= this.#overloadedUntilMs || compactions.isAwaited || dataBytes < dataBytesMin) return false;
+    const growthMax = compactions.dataBytes * growthShareMax * (1 - (nowMs - compactions.beganMs) / delayMsMax);
+    if (growthMax <= 0 || dataBytes - compactions.dataBytes >= growthMax || !hasRoomFor(2 * growthMax)) return false;
+    if (!compactions.hasWaited) logger.log("info", "the compaction waits while the member is short of CPU time");
+    compactions.hasWaited = true;
+    return true;
   }
 
-  /** A client waits for the end of the compactions under way. */
+  /** A client waits for the end of the compactions under way, so they wait no more. */
   awaited(): void {
-    this.#isAwaited = true;
+    this.#current().isAwaited = true;
+  }
+
+  /** The same for a defragmentation. If they have waited, the result resolves when they have ended, or after a minute. */
+  finish(): Promise<void> | undefined {
+    const compactions = this.#compactions;
+    if (compactions === undefined) return undefined;
+    compactions.isAwaited = true;
+    if (!compactions.hasWaited) return undefined;
+    return new Promise((resolve) => {
+      const timer = this.#ports.clock.setTimer(finishMsMax, resolve);
+      compactions.whenEnded.push(() => timer.cancel(), resolve);
+    });
   }
 
   compactionsEnded(): void {
-    this.#began = undefined;
-    this.#isAwaited = false;
+    for (const callback of this.#compactions?.whenEnded ?? []) callback();
+    this.#compactions = undefined;
+  }
+
+  #current(): Compactions {
+    const { clock, dataBytes } = this.#ports;
+    this.#compactions ??= {
+      beganMs: clock.now(),
+      dataBytes: dataBytes(),
+      hasWaited: false,
+      isAwaited: false,
+      whenEnded: [],
+    };
+    return this.#compactions;
   }
 }

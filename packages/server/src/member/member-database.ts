@@ -29,6 +29,8 @@ export interface MemberDatabasePorts {
   readonly quarantine: Quarantine;
   /** The state has been replaced. Consensus learns of it right after this call. */
   replaced(): void;
+  /** Ends the compactions that have waited for a calmer time; undefined if there is none. */
+  finishDelayedCompactions(): Promise<void> | undefined;
 }
 
 const snapshotComes: Refusal = { code: 14, message: "etcdserver: a snapshot of the leader replaces the database" };
@@ -43,6 +45,7 @@ export class MemberDatabase {
   readonly #checkpointer: Checkpointer | undefined;
   readonly #whenReplaced: (() => void)[] = [];
   #live: Live;
+  #isStopped = false;
 
   constructor(parts: MemberParts, ports: MemberDatabasePorts) {
     const { consensus, quarantine } = ports;
@@ -153,6 +156,12 @@ export class MemberDatabase {
 
   /** See `Member.defragment`. */
   async defragment(): Promise<Refusal | undefined> {
+    // The copy would otherwise keep rows that a client has compacted a while ago.
+    const compactions = this.#ports.finishDelayedCompactions();
+    if (compactions !== undefined) {
+      await compactions;
+      if (this.#isStopped) return "stopped";
+    }
     const format = this.#ports.quarantine.may("migrate") ? 2 : this.database.format;
     const refusal = this.installer.isReplacing ? snapshotComes : await defragment(this.#live, this.#parts, format);
     if (refusal === undefined) this.#checkpointer?.discard();
@@ -161,6 +170,7 @@ export class MemberDatabase {
 
   /** Ends the work that reads or replaces the database, and leaves the backend open. */
   async stop(): Promise<void> {
+    this.#isStopped = true;
     this.installer.stop();
     this.#parts.mvcc.hashRunner = undefined;
     this.images.abort();

@@ -128,6 +128,7 @@ export class MemberRuntime {
       consensus: this.consensus,
       quarantine: this.quarantine,
       replaced: () => this.#stateReplaced(),
+      finishDelayedCompactions: () => this.background.finishDelayedCompactions(),
     });
     const propose: Propose = (field, request, done) => this.propose(field, request, done);
     this.ownRequests = new OwnRequests(parts.memberId, propose);
