@@ -107,21 +107,7 @@ export class MemberRuntime {
     this.#progress = this.#makeProgressTimer();
     this.watchSends = new WatchSendTimes(parts.metrics);
     this.flushQueue = new FlushQueue(parts.clock, (ms) => this.watchSends.took(ms));
-    this.background = new BackgroundWork({
-      ...parts,
-      ...parts.settings,
-      watchHub: this.watchHub,
-      quarantine: this.quarantine,
-      deletionsAllowed: () => this.database.backend.deletionsAllowed(),
-      mustKeepUp: () => this.database.backend.mustCompactionKeepUp,
-      resetCompactionLag: () => this.database.backend.resetCompactionLag(),
-      dataBytes: () => this.database.backend.dataBytes(),
-      hasRoomFor: (bytes) =>
-        parts.quota.fits(this.database.backend, bytes) &&
-        this.#memoryQuota?.isNearlyExceeded !== true &&
-        (this.database.database.diskFreeBytes() ?? Number.POSITIVE_INFINITY) > bytes,
-      diskFreeBytes: () => this.database.database.diskFreeBytes(),
-    });
+    this.background = this.#makeBackgroundWork();
     this.slow = makeSlowRequests(parts, (index) => this.consensus.stagesOf(index));
     this.consensus = new Consensus(parts, this.#consensusPorts());
     this.database = new MemberDatabase(parts, {
@@ -307,6 +293,25 @@ export class MemberRuntime {
       raiseCorrupt: (done) => this.ownRequests.raiseCorrupt(memberId, done),
       avoidLeadership: (avoids) => this.#parts.raft.avoidLeadership(avoids),
       stepDown: () => this.#parts.raft.stepDown(),
+    });
+  }
+
+  #makeBackgroundWork(): BackgroundWork {
+    const parts = this.#parts;
+    return new BackgroundWork({
+      ...parts,
+      ...parts.settings,
+      watchHub: this.watchHub,
+      quarantine: this.quarantine,
+      deletionsAllowed: () => this.database.backend.deletionsAllowed(),
+      mustKeepUp: () => this.database.backend.mustCompactionKeepUp,
+      resetCompactionLag: () => this.database.backend.resetCompactionLag(),
+      dataBytes: () => this.database.backend.dataBytes(),
+      hasRoomFor: (bytes) =>
+        parts.quota.fits(this.database.backend, bytes) &&
+        this.#memoryQuota?.isNearlyExceeded !== true &&
+        (this.database.database.diskFreeBytes() ?? Number.POSITIVE_INFINITY) > bytes,
+      diskFreeBytes: () => this.database.database.diskFreeBytes(),
     });
   }
 
