@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { FlushBatch } from "./flush-batch.js";
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
@@ -56,19 +56,28 @@ test("what is woken by a flush is flushed too", async () => {
   expect(order).toEqual(["first", "its own"]);
 });
 
-test("sockets that are filled again and again leave the loop to others in between", async () => {
-  let flushed = 0;
-  const flushes = new FlushBatch();
-  const full = { flush: () => void (++flushed < 200 && flushes.refill(full)) };
-  const other = { flush: () => void (++flushed < 200 && flushes.refill(other)) };
-  flushes.add(full);
-  flushes.add(other);
-  let turns = 0;
-  for (; flushed < 200; turns++) {
-    const before = flushed;
-    await turn();
-    expect(flushed).toBeGreaterThan(before);
-    expect(flushed - before).toBeLessThanOrEqual(20);
-  }
-  expect(turns).toBeGreaterThan(9);
-});
+test.each([
+  [0, 8],
+  [40, 20],
+  [1000, 48],
+])(
+  "after other work of %i ms, sockets with a backlog are filled %i times in an iteration",
+  async (otherMs, expected) => {
+    let [nowMs, flushed] = [0, 0];
+    const now = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+    onTestFinished(() => now.mockRestore());
+    const flushes = new FlushBatch();
+    const full = { flush: () => void (++flushed < 400 && flushes.refill(full)) };
+    const other = { flush: () => void (++flushed < 400 && flushes.refill(other)) };
+    flushes.add(full);
+    flushes.add(other);
+    const counts = [];
+    while (flushed < 400) {
+      const before = flushed;
+      nowMs += otherMs;
+      await turn();
+      counts.push(flushed - before);
+    }
+    expect(new Set(counts.slice(1, -1))).toEqual(new Set([expected]));
+  },
+);

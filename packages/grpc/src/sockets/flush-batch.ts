@@ -7,9 +7,10 @@ import { nextTick, queueMicrotask, setImmediate } from "./real-timers.js";
 
 /**
  * How many times drained sockets are refilled before the event loop's other work runs. Without a limit, a socket that
- * accepts bytes as fast as they are produced would monopolise the loop.
+ * accepts bytes as fast as they are produced would monopolise the loop. The limit grows with the time that the other work
+ * took, because a fixed one would allow only ten megabytes a second when an iteration takes 200 ms.
  */
-const refillsMax = 8;
+const refills = { min: 8, perMs: 0.5, max: 48 };
 
 /** What has output. */
 export interface Flushable {
@@ -20,7 +21,7 @@ export class FlushBatch {
   #waiting: Flushable[] = [];
   #scheduled = false;
   #isGathering = false;
-  #refillsLeft = refillsMax;
+  #refillsLeft = refills.min;
   /** The sockets that are refilled in the next event-loop iteration. */
   #later: Flushable[] = [];
 
@@ -59,11 +60,14 @@ export class FlushBatch {
     if (this.#refillsLeft > 0) {
       this.#refillsLeft--;
       this.add(socket);
-    } else if (this.#later.push(socket) === 1) setImmediate(() => this.#nextIteration());
+    } else if (this.#later.push(socket) === 1) {
+      const beganMs = performance.now();
+      setImmediate(() => this.#nextIteration(performance.now() - beganMs));
+    }
   }
 
-  #nextIteration(): void {
-    this.#refillsLeft = refillsMax;
+  #nextIteration(waitedMs: number): void {
+    this.#refillsLeft = Math.min(Math.max(refills.min, waitedMs * refills.perMs), refills.max);
     const later = this.#later;
     this.#later = [];
     for (const socket of later) this.refill(socket);

@@ -23,10 +23,11 @@ const goodbyeMs = 1000;
  */
 const heavyChunk = { bytes: 32 * 1024, frames: 256, ms: 1 } as const;
 /**
- * Chunks with few frames are read for this long in a row. One chunk per iteration would allow only four puts of a
- * Kubernetes object.
+ * Chunks with few frames are read in a row until they have taken `ms` and have brought either `bytes` or `frames`, or until
+ * they have taken `msMax`. A process that waits for a core can spend 20 ms on one chunk. By time alone it would then read
+ * four puts of a Kubernetes object in an iteration, and the client's window updates would wait behind the others.
  */
-const largeChunksMsMax = 20;
+const largeChunks = { ms: 20, bytes: 1 << 20, frames: 512, msMax: 150 } as const;
 
 export class SocketDriver {
   readonly #socket: Socket;
@@ -39,8 +40,8 @@ export class SocketDriver {
   #paused = false;
   /** Reading is suspended for the connection's `readDelayMs`, or after a heavy chunk. */
   #throttled = false;
-  /** The time spent on large chunks since the last small one, or since the last pause. */
-  #largeChunksMs = 0;
+  /** The sums of the large chunks since the last small one, or since the last pause. */
+  #largeChunks: { ms: number; bytes: number; frames: number } | undefined;
   #ending = false;
   readonly #onError: OnError | undefined;
 
@@ -86,19 +87,24 @@ export class SocketDriver {
     }
     this.#receiving = false;
     if (this.#connection.readDelayMs > 0) this.#throttle(this.#connection.readDelayMs);
-    else if (bytes.length < heavyChunk.bytes) this.#largeChunksMs = 0;
-    else this.#tookLargeChunk(this.#timers.now() - beganMs, this.#connection.frameCount - framesBefore);
+    else if (bytes.length < heavyChunk.bytes) this.#largeChunks = undefined;
+    else this.#tookLargeChunk(bytes, this.#timers.now() - beganMs, this.#connection.frameCount - framesBefore);
     this.flush();
   }
 
-  #tookLargeChunk(ms: number, frames: number): void {
-    this.#largeChunksMs += ms;
+  #tookLargeChunk({ length }: Uint8Array, ms: number, frames: number): void {
+    this.#largeChunks ??= { ms: 0, bytes: 0, frames: 0 };
+    const sums = this.#largeChunks;
+    sums.ms += ms;
+    sums.bytes += length;
+    sums.frames += frames;
+    const isEnough = sums.bytes >= largeChunks.bytes || sums.frames >= largeChunks.frames;
     const isHeavy = ms >= heavyChunk.ms && frames >= heavyChunk.frames;
-    if (isHeavy || this.#largeChunksMs >= largeChunksMsMax) this.#throttle(0);
+    if (isHeavy || sums.ms >= (isEnough ? largeChunks.ms : largeChunks.msMax)) this.#throttle(0);
   }
 
   #throttle(delayMs: number): void {
-    this.#largeChunksMs = 0;
+    this.#largeChunks = undefined;
     this.#throttled = true;
     const resume = (): void => {
       this.#throttled = false;

@@ -121,8 +121,8 @@ function backlog(count) {
   return { store, deferred, state, entries, applier: new Applier(ports, { index, term: 1, confState: {} }) };
 }
 
-test("a slice lasts as long as the other work before it, from 10 to 30 ms", () => {
-  const { deferred, state, entries, applier } = backlog(100);
+test("a slice lasts as long as the other work before it, from 10 to 100 ms", () => {
+  const { deferred, state, entries, applier } = backlog(200);
   applier.enqueue(entries, () => {});
   const slices = [1, 20, 500, 0].map((otherMs) => {
     const before = state.applied;
@@ -130,7 +130,20 @@ test("a slice lasts as long as the other work before it, from 10 to 30 ms", () =
     deferred.shift()();
     return state.applied - before;
   });
-  expect(slices).toEqual([10, 20, 30, 10]);
+  expect(slices).toEqual([10, 20, 100, 10]);
+});
+
+test("the time that a wait has given is shared by the following batches, and is used only once", () => {
+  const { deferred, state, entries, applier } = backlog(200);
+  applier.enqueue(entries.slice(0, 40), () => {});
+  state.nowMs += 500;
+  deferred.shift()();
+  const applied = [40, 80].map((from) => {
+    state.nowMs += 500;
+    applier.enqueue(entries.slice(from, from + 40), () => {});
+    return state.applied;
+  });
+  expect(applied).toEqual([80, 10 + 100]);
 });
 
 test("fetches stay ahead of an apply that is far behind, beyond the entries that Raft has handed over", () => {

@@ -74,10 +74,11 @@ interface CommittedEntries {
 /** The work of one event-loop iteration, in units of one or a few microseconds. Clients and peers wait that long. */
 export const applyUnitsPerTurn = 3000;
 /**
- * A slice also ends after some time, since a unit takes much longer in a large index, or when it waits for the disk. It may
- * be as long as the other work since the last one, so that a busy member does not fall behind its log.
+ * A slice also ends after some time, since a unit takes much longer in a large index, or when it waits for the disk. When a
+ * backlog has waited for other work, the next slices may together take as long as that, so that a busy member does not fall
+ * behind its log. One slice would not do, because it also ends with its batch.
  */
-const sliceMs = { min: 10, max: 30 };
+const sliceMs = { min: 10, max: 100 };
 const entryUnits = 3;
 /** Rows are fetched for so many entries after the applied one. One look ahead also ends at so many pending rows. */
 const entriesAheadMax = 256;
@@ -109,6 +110,8 @@ export class Applier {
   #beganMs = 0;
   /** When the last slice ran out of its budget; undefined if it ended for another reason. */
   #yieldedAtMs: number | undefined;
+  /** What is left of the time that the last wait has given to the following slices. */
+  #creditMs = 0;
   #scheduled = false;
   #paused = false;
   #halted = false;
@@ -232,12 +235,17 @@ export class Applier {
   }
 
   #run(): void {
-    let units = this.#ports.unitsPerIteration;
-    this.#options.nowMs = this.#ports.clock.now();
-    this.#lookedAtMs = this.#options.nowMs;
-    const waitedMs = this.#lookedAtMs - (this.#yieldedAtMs ?? this.#lookedAtMs);
-    const endMs = this.#lookedAtMs + Math.min(Math.max(sliceMs.min, waitedMs), sliceMs.max);
+    const nowMs = this.#ports.clock.now();
+    this.#options.nowMs = nowMs;
+    this.#lookedAtMs = nowMs;
+    if (this.#yieldedAtMs !== undefined) this.#creditMs = Math.min(nowMs - this.#yieldedAtMs, sliceMs.max);
     this.#yieldedAtMs = undefined;
+    this.#applyUntil(nowMs + Math.max(sliceMs.min, this.#creditMs));
+    this.#creditMs = Math.max(0, this.#creditMs - (this.#lookedAtMs - nowMs));
+  }
+
+  #applyUntil(endMs: number): void {
+    let units = this.#ports.unitsPerIteration;
     if (this.#expected.length > 0 && !this.#paused && !this.#stopped) this.#fetchExpected();
     for (let batch = this.#batches[0]; batch !== undefined; batch = this.#batches[0]) {
       while (batch.next < batch.entries.length) {

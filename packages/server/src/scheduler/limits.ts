@@ -12,10 +12,11 @@ export const busyShare = 0.5;
 /** No scheduled work begins once that of an iteration has taken this long. */
 export const iterationMsMax = 30;
 /**
- * Long reads may use the rest of `busyShare` up to this time. On an overloaded machine an iteration takes hundreds of
- * milliseconds, and a list would otherwise outlast its deadline or the history.
+ * After other work of more than `afterMs`, the queues that serve clients' reads may together take as long as the rest of
+ * that work, up to `msMax`. On an overloaded machine an iteration takes hundreds of milliseconds, and reads would otherwise
+ * outlast their deadlines or the history.
  */
-export const bulkIterationMsMax = 100;
+export const longIteration = { afterMs: 30, msMax: 150 } as const;
 /** Milliseconds of work that a flow gets before the next flow of the same queue is served. */
 export const quantumMs = 0.25;
 
@@ -41,20 +42,22 @@ export interface WorkLimits extends QueueLimits {
   readonly costMsMin: number;
   /** The part of its time that counts towards the budget; all of it counts among the queues. Default: 1. */
   readonly chargedShare?: number;
+  /** Whether it gets the additional time of `longIteration`. */
+  readonly servesReads?: boolean;
 }
 
 /** Queues whose requests wait for time on the event loop, in the order of priority. */
 export const workQueues: Readonly<Record<WorkQueueName, WorkLimits>> = {
   // Writes run as they arrive, and would leave gets a small part of a busy iteration.
-  gets: { weight: 8, costMsMin: 0, chargedShare: 0.1, depthMax: 100_000, bytesMax: 64 * mebibyte },
-  reads: { weight: 8, costMsMin: 0, depthMax: 20_000, bytesMax: 64 * mebibyte },
+  gets: { weight: 8, costMsMin: 0, chargedShare: 0.1, servesReads: true, depthMax: 100_000, bytesMax: 64 * mebibyte },
+  reads: { weight: 8, costMsMin: 0, servesReads: true, depthMax: 20_000, bytesMax: 64 * mebibyte },
   // Copies of the whole database. A follower or an operator waits for each, and few run at a time.
   transfers: { weight: 8, costMsMin: iterationBudgetMs },
   // The gateway counts the bodies and responses that wait here.
   json: { weight: 4, costMsMin: 0.01 },
   locks: { weight: 4, costMsMin: 0.5, depthMax: 20_000, bytesMax: 64 * mebibyte },
-  bulk: { weight: 2, costMsMin: 0.5 },
-  "watch-sync": { weight: 2, costMsMin: 1 },
+  bulk: { weight: 2, costMsMin: 0.5, servesReads: true },
+  "watch-sync": { weight: 2, costMsMin: 1, servesReads: true },
   scrapes: { weight: 1, costMsMin: iterationBudgetMs, depthMax: 1000 },
   console: { weight: 1, costMsMin: iterationBudgetMs, depthMax: 256 },
   background: { weight: 1, costMsMin: iterationBudgetMs },

@@ -81,8 +81,8 @@ describe("the scheduler", () => {
 
   test.each([
     [40, 20],
-    [120, 60],
-    [1000, 100],
+    [120, 90],
+    [1000, 150],
   ])("after %i ms of unscheduled work gives long reads %i ms", (busyMs, expectedMs) => {
     keepBusy("bulk", "list", 1);
     spend("writes", busyMs);
@@ -91,20 +91,21 @@ describe("the scheduler", () => {
 
   test("takes the further time of long reads from no other queue, and does not hold it against them", () => {
     keepBusy("bulk", "list", 1);
-    keepBusy("watch-sync", "watch", 1);
+    keepBusy("json", "json", 1);
     for (let i = 0; i < 10; i++) {
       spend("writes", 200);
       iterate();
     }
-    expect([usedMs["list"], usedMs["watch"]]).toEqual([850, 150]);
-    for (let i = 0; i < 10; i++) iterate();
-    expect([usedMs["list"], usedMs["watch"]]).toEqual([860, 160]);
+    expect([usedMs["list"], usedMs["json"]]).toEqual([1300, 200]);
+    for (let i = 0; i < 15; i++) iterate();
+    expect([usedMs["list"], usedMs["json"]]).toEqual([1310, 220]);
   });
 
-  test("limits gets too in a long iteration", () => {
-    keepBusy("gets", "gets", 1);
+  test("divides the further time among gets, lists and watchers by weight", () => {
+    for (const queue of ["gets", "bulk", "watch-sync"] as const) keepBusy(queue, queue, 1);
     spend("writes", 1000);
-    expect(iterate()).toBe(30);
+    iterate();
+    expect(usedMs).toEqual({ writes: 1000, gets: 100, bulk: 25, "watch-sync": 25 });
   });
 
   test("runs several slices of a promised task in a long iteration", () => {

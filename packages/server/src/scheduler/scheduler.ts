@@ -10,10 +10,10 @@ import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import { FairQueue, type Flow, memberFlow } from "./fair-queue.js";
 import {
-  bulkIterationMsMax,
   busyShare,
   iterationBudgetMs,
   iterationMsMax,
+  longIteration,
   type WorkLimits,
   type WorkQueueName,
   workQueues,
@@ -53,7 +53,7 @@ export class Scheduler {
   readonly queueBytesMax: number | undefined;
   readonly #clock: SchedulerClock;
   readonly #lanes: Lane[] = [];
-  readonly #bulk: Lane;
+  readonly #readLanes: readonly Lane[];
   /** Since the queues were last served, which may be many iterations ago: a callback for each would slow short reads. */
   #usedMs = 0;
   #virtualMs = 0;
@@ -74,7 +74,7 @@ export class Scheduler {
       this.#addQueue(name, new FairQueue(name, clock, metrics, queueBytesMax)),
     ]);
     this.queues = Object.fromEntries(queues);
-    this.#bulk = this.#lanes[names.indexOf("bulk")] as Lane;
+    this.#readLanes = this.#lanes.filter(({ servesReads }) => servesReads);
     schedulers.set(clock, this);
   }
 
@@ -132,14 +132,23 @@ export class Scheduler {
         takenMs += costMs;
         lane.virtualMs += costMs / lane.weight;
       }
-      // No other queue could have had this time, so it does not count against the share of later iterations.
-      const bulkMsMax = Math.min(busyShare * waitedMs, bulkIterationMsMax);
-      while (takenMs < bulkMsMax && this.#bulk.waiting.depth > 0) takenMs += this.#serveOne(this.#bulk);
+      this.#serveReads(Math.min(waitedMs - longIteration.afterMs, longIteration.msMax) - takenMs);
     } finally {
       this.#isDue = false;
       if (this.#usedMs >= iterationBudgetMs || this.#next() !== undefined) this.#wake();
     }
   };
+
+  /** No other queue could have had this time, so it does not count against the shares of later iterations. */
+  #serveReads(msMax: number): void {
+    if (msMax <= 0) return;
+    const lanes = this.#readLanes.map((lane) => ({ ...lane, virtualMs: 0 }));
+    for (let leftMs = msMax, lane = this.#next(lanes); leftMs > 0 && lane !== undefined; lane = this.#next(lanes)) {
+      const costMs = this.#serveOne(lane);
+      leftMs -= costMs;
+      lane.virtualMs += costMs / lane.weight;
+    }
+  }
 
   /** Returns what the work has cost. */
   #serveOne(lane: Lane): number {
@@ -150,9 +159,9 @@ export class Scheduler {
     return costMs;
   }
 
-  #next(): Lane | undefined {
+  #next(lanes: readonly Lane[] = this.#lanes): Lane | undefined {
     let next: Lane | undefined;
-    for (const lane of this.#lanes) {
+    for (const lane of lanes) {
       if (lane.waiting.depth > 0 && (next === undefined || lane.virtualMs < next.virtualMs)) next = lane;
     }
     return next;
