@@ -79,9 +79,9 @@ function coldStore() {
 
 test.each([
   ["all keys", {}, keyCount],
-  ["a page", { limit: 270 }, 270],
-  ["a page that ends with a fetch", { limit: 256 }, 256],
-  ["the last keys", { limit: 270, sortOrder: 2 }, 270],
+  ["a page", { limit: 570 }, 570],
+  ["a page that ends with a fetch", { limit: 512 }, 512],
+  ["the last keys", { limit: 570, sortOrder: 2 }, 570],
   ["the newest keys", { limit: 3, sortOrder: 2, sortTarget: 3 }, 3],
   ["keys by value", { limit: 5, sortOrder: 1, sortTarget: 4 }, keyCount],
   ["keys only", { keysOnly: true }, 0],
@@ -89,7 +89,7 @@ test.each([
   const { store, disk, read } = coldStore();
   const request = createRangeRequest({ ...all, ...more });
   const result = structuredClone(read(store.mvcc.startRange(request)));
-  expect([disk.blocked, disk.fetched.size, disk.rounds]).toEqual([0, rows, Math.ceil(rows / 256)]);
+  expect([disk.blocked, disk.fetched.size, disk.rounds]).toEqual([0, rows, Math.ceil(rows / 512)]);
   expect(result).toEqual(store.mvcc.range(request));
 });
 
@@ -111,7 +111,7 @@ test("a range is whole if the file changes between warm and cold all the time", 
   const { store, read } = coldStore();
   let looks = 0;
   store.backend.isCold = () => looks++ % 7 > 4;
-  for (const limit of [0, 1, 5, 69, 70, 257, 599]) {
+  for (const limit of [0, 1, 5, 69, 70, 513, 599]) {
     const request = createRangeRequest({ ...all, limit });
     expect(structuredClone(read(store.mvcc.startRange(request)))).toEqual(store.mvcc.range(request));
   }

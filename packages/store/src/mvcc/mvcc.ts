@@ -80,7 +80,7 @@ export interface CompactionOutcome {
 export class Mvcc implements WatchSource {
   readonly counts: OperationCounts = new OperationCounts();
   /** @internal Takes back the pieces of a result of `startRange`, if it has several. */
-  readonly pieces: PiecePool = new PiecePool();
+  readonly pieces: PiecePool;
   /** @internal Takes over the hashes of those compactions that it wants, one at a time. `run` is called within an entry. */
   hashRunner: { wantsHash(): boolean; run(hash: DetachedHash): void } | undefined;
   /** @internal Returns the fetches for the rows of a compaction's step, if the caller of `compactionStep` will wait for them. */
@@ -108,6 +108,7 @@ export class Mvcc implements WatchSource {
   /** An empty store over an empty database; call `restore` before use when there may be something in it. */
   constructor(options: MvccOptions) {
     this.#options = options;
+    this.pieces = new PiecePool((options.ringSizeBytes ?? ringSizeBytesDefault) / 2);
     this.#ring = new RecordRing({
       sizeBytes: options.ringSizeBytes ?? ringSizeBytesDefault,
       bufferBytes: options.ringBufferBytes ?? 1 << 20,

@@ -5,12 +5,18 @@
 
 /** The size of each buffer. */
 export const pieceBytes: number = 1 << 20;
-/** Enough for a few lists at once, with Kubernetes' pages of 500 objects. */
-const freePiecesMax = 8;
+/** Enough for one of Kubernetes' pages of 500 Pods. */
+const keptBytesMin = 8 << 20;
 
 export class PiecePool {
   readonly #free: Uint8Array[] = [];
   readonly #lent = new WeakSet<ArrayBufferLike>();
+  readonly #freeMax: number;
+
+  /** It keeps only as many buffers as were in use at one time, and at most `keptBytesMax`. */
+  constructor(keptBytesMax: number = keptBytesMin) {
+    this.#freeMax = Math.max(keptBytesMin, keptBytesMax) / pieceBytes;
+  }
 
   /** The buffer has any content. It need not be given back. */
   take(): Uint8Array {
@@ -21,6 +27,6 @@ export class PiecePool {
 
   /** Takes back the whole buffer of a view, which nobody may use afterwards. It ignores a buffer that it has not lent. */
   give({ buffer }: Uint8Array): void {
-    if (this.#lent.delete(buffer) && this.#free.length < freePiecesMax) this.#free.push(new Uint8Array(buffer));
+    if (this.#lent.delete(buffer) && this.#free.length < this.#freeMax) this.#free.push(new Uint8Array(buffer));
   }
 }

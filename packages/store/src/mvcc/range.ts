@@ -228,7 +228,7 @@ export function* visitLive(
 }
 
 /** How many records a range fetches at once. It waits at least one event-loop iteration for each such part. */
-const fetchedAhead = 256;
+const fetchedAhead = 512;
 
 /** As `visitLive`, for a visitor that reads the records of at most `count` keys. They are fetched before it gets them. */
 export function* visitRecords(

@@ -58,6 +58,16 @@ describe("an arena", () => {
     const values = [kept, third, fourth, foreign].map((pieces) => [...new Set(whole(pieces))]);
     expect(values).toEqual([[1], [3], [4], [9]]);
   });
+
+  test.each([
+    [1, 8],
+    [12, 12],
+  ])("a pool of %i MiB keeps %i pieces", (mebibytes, expected) => {
+    const pool = new PiecePool(mebibytes << 20);
+    const take = () => Array.from({ length: 16 }, () => pool.take());
+    for (const piece of take()) pool.give(piece.fill(1));
+    expect(take().filter(([first]) => first === 1)).toHaveLength(expected);
+  });
 });
 
 describe("a response in pieces", () => {

@@ -5,6 +5,7 @@
 
 import { setImmediate } from "node:timers";
 import type { Worker } from "node:worker_threads";
+import { latin1FromBytes } from "@etcd-ts/api";
 import { clearTimeout, setTimeout } from "@etcd-ts/grpc/internal";
 import { workerFile } from "../bundled-file.js";
 import { startWorker } from "../start-worker.js";
@@ -41,7 +42,8 @@ export class FetchThreads {
     if (!this.#isUsable) return undefined;
     const thread = [...this.#threads].find(({ resolve }) => resolve === undefined) ?? this.#start();
     if (thread === undefined) return undefined;
-    thread.worker.postMessage(keys);
+    // Both threads would allocate a buffer for each array in a message.
+    thread.worker.postMessage(keys.map((key) => latin1FromBytes(key)));
     return new Promise((resolve) => {
       thread.resolve = resolve;
     });

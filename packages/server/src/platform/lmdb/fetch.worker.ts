@@ -7,8 +7,8 @@ import { LmdbPreloader } from "./lmdb-preloader.js";
 const { path, table }: FetchOptions = workerData;
 const preloader = new LmdbPreloader(path, table);
 
-parentPort?.on("message", (keys: readonly Uint8Array[]) => {
+parentPort?.on("message", (keys: readonly string[]) => {
   preloader.refresh();
-  for (const key of keys) preloader.load(key);
+  for (const key of keys) preloader.load(Buffer.from(key, "latin1"));
   parentPort?.postMessage(undefined);
 });

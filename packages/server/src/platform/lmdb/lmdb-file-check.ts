@@ -11,6 +11,7 @@
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
 import { compareBytes } from "@etcd-ts/api";
+import { compareKey, uint16At } from "../../storage/blocks/fields.js";
 import {
   dataVersion,
   depthMax,
@@ -204,26 +205,27 @@ class FileCheck {
   }
 
   #checkLeaf(page: Buffer, number: number, nodes: readonly number[], walk: Walk): void {
-    let key: Buffer | undefined;
+    let previous: number | undefined;
     for (const at of nodes) {
-      const isFirst = key === undefined;
-      key = keyOf(page, at);
-      if (!isInOrder(walk, key, { mayEqual: isFirst })) throw badPage(number, walk);
-      walk.lowerBound = key;
-      if (!this.#isValidRow(page, at, key, walk)) throw badPage(number, walk);
+      const isOrdered =
+        previous === undefined
+          ? isInOrder(walk, keyOf(page, at), { mayEqual: true })
+          : follows(walk, page, previous, at);
+      if (!isOrdered || !this.#isValidRow(page, at, walk)) throw badPage(number, walk);
+      previous = at;
     }
     // The page's buffer is reused.
-    walk.lowerBound = key === undefined ? undefined : Buffer.from(key);
+    walk.lowerBound = previous === undefined ? undefined : Buffer.from(keyOf(page, previous));
     walk.rows += nodes.length;
   }
 
-  #isValidRow(page: Buffer, at: number, key: Buffer, walk: Walk): boolean {
+  #isValidRow(page: Buffer, at: number, walk: Walk): boolean {
     const valueBytes = page.readUInt32LE(at);
-    const valueAt = at + nodeField.bytes + key.length;
+    const valueAt = at + nodeField.bytes + uint16At(page, at + nodeField.keySize);
     const kind = page.readUInt16LE(at + nodeField.flags);
     if (walk.kind === "main") {
       if (kind !== nodeKind.table || valueBytes !== treeField.bytes) return false;
-      this.#tables.push({ name: key.toString("latin1").replace(/\0$/, ""), tree: readTree(page, valueAt) });
+      this.#tables.push({ name: keyOf(page, at).toString("latin1").replace(/\0$/, ""), tree: readTree(page, valueAt) });
       return true;
     }
     if (kind === nodeKind.inline) {
@@ -342,6 +344,15 @@ function isInOrder({ kind, lowerBound }: Walk, key: Buffer, { mayEqual }: { read
   if (lowerBound === undefined) return true;
   const order = kind === "free" ? word(key, 0) - word(lowerBound, 0) : compareBytes(key, lowerBound);
   return order > 0 || (mayEqual && order === 0);
+}
+
+/** As `isInOrder`, for two nodes of a leaf. It makes no views of their keys, because a large file has millions. */
+function follows({ kind }: Walk, page: Buffer, previous: number, at: number): boolean {
+  const before = previous + nodeField.bytes;
+  const start = at + nodeField.bytes;
+  const size = uint16At(page, at + nodeField.keySize);
+  if (kind === "free") return size === wordBytes && word(page, start) > word(page, before);
+  return compareKey(page, before, before + uint16At(page, previous + nodeField.keySize), page, start, start + size) < 0;
 }
 
 function read(fd: number, offset: number, into: Buffer): Buffer {

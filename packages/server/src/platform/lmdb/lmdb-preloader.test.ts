@@ -34,7 +34,7 @@ test("the last read for a value holds that value and its page header, also after
   onTestFinished(() => reads.mockRestore());
   const load = (id: number) => {
     preloader.load(blockKey(id));
-    return Buffer.from(reads.mock.lastCall[1].subarray(24)).equals(blocks.get(blockKey(id)));
+    return Buffer.from(reads.mock.lastCall[1].subarray(24, reads.mock.lastCall[3])).equals(blocks.get(blockKey(id)));
   };
   expect(blocks.getStats().treeDepth).toBe(3);
   for (let id = 0; id < 3000; id += 100) expect(load(id), `block ${id}`).toBe(isLarge(id));
@@ -43,6 +43,16 @@ test("the last read for a value holds that value and its page header, also after
     preloader.refresh();
     expect(load(600)).toBe(true);
   }
+});
+
+test("between two commits, each batch reads only the meta pages, the leaf and the value", () => {
+  const preloader = new LmdbPreloader(path, "blocks");
+  for (const id of [0, 2700]) preloader.load(blockKey(id));
+  const reads = vi.spyOn(fs, "readSync");
+  onTestFinished(() => reads.mockRestore());
+  preloader.refresh();
+  preloader.load(blockKey(0));
+  expect(reads).toHaveBeenCalledTimes(3);
 });
 
 test("no damaged page makes it throw or read without end", () => {
@@ -61,8 +71,7 @@ test("no damaged page makes it throw or read without end", () => {
     for (const byte of [0, 1, 0x7f, 0xff]) {
       fs.writeSync(fd, Buffer.alloc(4096, byte), 0, 4096, offset);
       reads.mockClear();
-      preloader.refresh();
-      preloader.load(blockKey(1500));
+      new LmdbPreloader(copy, "blocks").load(blockKey(1500));
       expect(reads.mock.calls.length).toBeLessThan(200);
     }
     fs.writeSync(fd, intact, offset, 4096, offset);
