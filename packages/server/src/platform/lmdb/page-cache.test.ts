@@ -1,9 +1,11 @@
 import { randomBytes } from "node:crypto";
 import fs, { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { BatchWriter } from "../../storage/backend/batch.js";
+import { CpuShortage } from "../process/cpu-shortage.js";
 import { openCheckedLmdb } from "./checked-lmdb.js";
 import { PageCache } from "./page-cache.js";
 
@@ -112,4 +114,27 @@ test("a file that cannot be read stays cold", async () => {
   cache.check();
   await cache.close();
   expect(cache.isCold).toBe(true);
+});
+
+test.each([
+  [false, 0],
+  [true, 3],
+])("a long pass on a member that is short of CPU time (%s) is interrupted %i times", async (isShort, interruptions) => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  const file = await open(import.meta.filename);
+  const readv = vi.spyOn(Object.getPrototypeOf(file), "readv");
+  await file.close();
+  let nowMs = 0;
+  vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+  vi.spyOn(CpuShortage.prototype, "isShort").mockReturnValue(isShort);
+  const cache = new PageCache(import.meta.filename, () => 36 * (8 << 20));
+  const isColdLater = () => {
+    nowMs += 5000;
+    if (cache.isCold) cache.check();
+    return cache.isCold;
+  };
+  await expect.poll(isColdLater, { interval: 5 }).toBe(false);
+  // Each part of the pass opens the file.
+  expect(new Set(readv.mock.contexts).size).toBe(interruptions + 1);
+  expect(readv.mock.calls.map(([, at]) => at)).toEqual(Array.from({ length: 36 }, (_, i) => i * (8 << 20)));
 });

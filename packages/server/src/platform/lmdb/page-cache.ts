@@ -9,6 +9,7 @@ import { open } from "node:fs/promises";
 import { freemem } from "node:os";
 import { setTimeout } from "@etcd-ts/grpc/internal";
 import { memoryBytes } from "../memory/host.js";
+import { CpuShortage } from "../process/cpu-shortage.js";
 
 /** Read-ahead brings a file of this size in with a few reads. */
 const smallFileBytes = 8 << 20;
@@ -17,6 +18,11 @@ const readBytes = 8 << 20;
 const bufferBytes = 256 << 10;
 /** While others use the disk and for so long after that, each read is followed by a pause of `factor` times its duration. */
 const yielding = { ms: 1000, factor: 7 };
+/**
+ * A pass with more than this left is interrupted while the member is short of CPU time. It would take seconds of that time,
+ * and save none before its end.
+ */
+const uninterruptedBytesMax = 256 << 20;
 /** Of the memory that is available. The rest is for the WAL and for growth. */
 const memoryShare = 0.75;
 /**
@@ -33,13 +39,19 @@ const pauseMsMin = 5000;
 /** After so many blocks were fetched without a read from the disk, the next is expected in memory, and then the whole file. */
 const hitsMin = { block: 256, file: 2048 };
 
+/** A pass is impossible if the file does not fit or cannot be read. */
+type PassEnd = "complete" | "interrupted" | "impossible";
+
 export class PageCache {
   readonly #path: string;
   readonly #fileBytes: () => number;
   readonly #limitBytes: number | undefined;
+  readonly #cpu = new CpuShortage();
   #isCold: boolean;
   #pass: Promise<void> | undefined;
-  /** What the reads of the last pass took. */
+  /** Where an interrupted pass continues. */
+  #passOffset = 0;
+  /** What the reads of the current or last pass took. */
   #readMs = 0;
   #nextPassMs = 0;
   #processFaults = 0;
@@ -117,11 +129,14 @@ export class PageCache {
   }
 
   async #warm(): Promise<void> {
-    this.#readMs = 0;
+    if (this.#passOffset === 0) this.#readMs = 0;
     // If the file cannot be read, the read of a row reports that.
-    this.#hasFit = await this.#readAll().catch(() => false);
-    if (this.#hasFit) this.#setWarm();
-    this.#nextPassMs = performance.now() + Math.max(pauseMsMin, pauseFactor * this.#readMs);
+    const end = await this.#readRest().catch((): PassEnd => "impossible");
+    this.#hasFit = end !== "impossible";
+    if (end === "complete") this.#setWarm();
+    if (end !== "interrupted") this.#passOffset = 0;
+    const pauseMs = end === "interrupted" ? 0 : pauseFactor * this.#readMs;
+    this.#nextPassMs = performance.now() + Math.max(pauseMsMin, pauseMs);
     this.#pass = undefined;
   }
 
@@ -131,25 +146,27 @@ export class PageCache {
     this.#countedAtMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** False if the file does not fit. What is appended meanwhile has just been written. */
-  async #readAll(): Promise<boolean> {
+  /** What is appended meanwhile has just been written. */
+  async #readRest(): Promise<PassEnd> {
     const fileBytes = this.#fileBytes();
     const { heapTotal, external } = process.memoryUsage();
     const leftBytes = (this.#limitBytes ?? memoryBytes()) - heapTotal - external;
     // `freemem` counts the page cache as free.
-    if (fileBytes > memoryShare * Math.min(freemem(), leftBytes)) return false;
+    if (fileBytes > memoryShare * Math.min(freemem(), leftBytes)) return "impossible";
     const file = await open(this.#path, "r");
     try {
       const buffers = new Array<Uint8Array>(readBytes / bufferBytes).fill(new Uint8Array(bufferBytes));
-      for (let at = 0; at < fileBytes && !this.#isClosed; at += readBytes) {
+      while (this.#passOffset < fileBytes && !this.#isClosed) {
         const beganMs = performance.now();
-        await file.readv(buffers, at);
+        await file.readv(buffers, this.#passOffset);
+        this.#passOffset += readBytes;
         const tookMs = performance.now() - beganMs;
         this.#readMs += tookMs;
+        if (fileBytes - this.#passOffset > uninterruptedBytesMax && this.#cpu.isShort()) return "interrupted";
         if (this.#users === 0 && beganMs - this.#usedAtMs >= yielding.ms) continue;
         await new Promise((resolve) => setTimeout(resolve, Math.min(yielding.ms, yielding.factor * tookMs)));
       }
-      return true;
+      return "complete";
     } finally {
       await file.close();
     }

@@ -2,10 +2,12 @@ import { expect, test } from "vitest";
 import { HeapGrowth } from "./heap-growth.js";
 
 function setUp({ mayGiveRoom = true } = {}) {
-  const state = { mayYoungGrow: true, percent: undefined };
+  const state = { mayYoungGrow: true, percent: undefined, youngBytes: 8 << 20, isShortOfCpu: false };
   const timers = [];
   let nowMs = 0;
   const growth = new HeapGrowth({
+    youngBytes: () => state.youngBytes,
+    isShortOfCpu: () => state.isShortOfCpu,
     allowYoungGrowth: (isAllowed) => Object.assign(state, { mayYoungGrow: isAllowed }),
     giveOldRoom: mayGiveRoom ? (percent) => Object.assign(state, { percent }) : undefined,
     setTimer: (_, callback) => timers.push(callback),
@@ -55,4 +57,27 @@ test("where V8 decides about the old generation, no timer runs", () => {
   const { collect, timers } = setUp({ mayGiveRoom: false });
   collect("major", 10, 10);
   expect(timers).toEqual([]);
+});
+
+test("a small young generation grows at a moderate load too, but only until it is no longer small", () => {
+  const { state, collect } = setUp();
+  state.youngBytes = 2 << 20;
+  collect("minor", 20, 1000);
+  expect(state.mayYoungGrow).toBe(false);
+  collect("minor", 13, 200);
+  expect(state.mayYoungGrow).toBe(true);
+  state.youngBytes = 8 << 20;
+  collect("minor", 8, 200);
+  expect(state.mayYoungGrow).toBe(false);
+});
+
+test("the room does not end while the member is short of CPU time", () => {
+  const { state, collect, timers } = setUp();
+  collect("major", 3, 200);
+  const percents = [true, true, false].map((isShortOfCpu) => {
+    Object.assign(state, { isShortOfCpu });
+    timers.shift()();
+    return state.percent;
+  });
+  expect(percents).toEqual([300, 300, undefined]);
 });

@@ -3,8 +3,11 @@
  * program runs this; an embedded member does not. docs/internals/startup.md has the reasons.
  */
 
+import { availableParallelism } from "node:os";
 import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from "node:perf_hooks";
+import { getHeapSpaceStatistics } from "node:v8";
 import { setTimeout } from "@etcd-ts/grpc/internal";
+import { CpuShortage } from "../process/cpu-shortage.js";
 import type { Heap } from "./garbage-limit.js";
 import { setV8Flags, v8Major } from "./v8-flags.js";
 
@@ -12,6 +15,11 @@ import { setV8Flags, v8Major } from "./v8-flags.js";
 const windowMs = 5000;
 /** The young generation may grow after so many of its collections in a window. */
 const minorCountMax = 50;
+/**
+ * While it is smaller than this, fewer are enough. The buffers of requests in flight would outlive two of its collections,
+ * and then wait for a full one.
+ */
+const smallYoung = { bytes: 6 << 20, minorCountMax: 8 };
 /** The old generation gets more room after so many full collections, and loses it after a period with fewer. */
 const majorCountMax = 3;
 
@@ -33,8 +41,13 @@ const calmPercent = v8Major !== undefined && v8Major <= 11 ? 50 : 0;
 const collectedBytesMax = 32 << 20;
 /** With less memory the collections are worth their time. */
 const memoryBytesMin = 384 << 20;
+/** With so few cores, a collection that is spread over threads mostly waits for one of them to get a core. */
+const serialCoresMax = 2;
 
 export interface GrowthPorts {
+  youngBytes(): number;
+  /** Judges the time since it was last called. */
+  isShortOfCpu(): boolean;
   allowYoungGrowth(isAllowed: boolean): void;
   /** Takes the room away if `percent` is undefined. Absent if V8 should always decide. */
   readonly giveOldRoom: ((percent: number | undefined) => void) | undefined;
@@ -67,7 +80,14 @@ export class HeapGrowth {
       this.#minorCount = 0;
     }
     if (kind === "major") this.#countMajor(atMs);
-    else if (++this.#minorCount === minorCountMax) this.#ports.allowYoungGrowth(true);
+    else this.#countMinor();
+  }
+
+  #countMinor(): void {
+    const count = ++this.#minorCount;
+    if (count === minorCountMax) this.#ports.allowYoungGrowth(true);
+    else if (count < minorCountMax && count % smallYoung.minorCountMax === 0)
+      this.#ports.allowYoungGrowth(this.#ports.youngBytes() < smallYoung.bytes);
   }
 
   #countMajor(atMs: number): void {
@@ -86,7 +106,8 @@ export class HeapGrowth {
     this.#period = period;
     setTimer(room.periodMs, () => {
       if (period !== this.#period) return;
-      if (period.majorCount >= majorCountMax) return this.#giveRoom(room);
+      // The collection that ends the room would stop a member that is short of CPU time for 100 ms or more.
+      if (this.#ports.isShortOfCpu() || period.majorCount >= majorCountMax) return this.#giveRoom(room);
       this.#period = undefined;
       giveOldRoom(undefined);
     });
@@ -101,7 +122,11 @@ export function controlHeapGrowth(heap: Heap, memoryBytes: number): void {
     // V8 sets its next limit only at a full collection, and malloc would keep the memory of the garbage until then.
     if (percent === undefined && heap.measure().objectBytes <= collectedBytesMax) heap.collect();
   };
+  if (availableParallelism() <= serialCoresMax) setV8Flags(["--no-parallel-scavenge"]);
+  const cpu = new CpuShortage();
   const growth = new HeapGrowth({
+    youngBytes: () => getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space")?.space_size ?? 0,
+    isShortOfCpu: () => cpu.isShort(),
     allowYoungGrowth: (isAllowed) => heap.allowYoungGrowth(isAllowed),
     giveOldRoom: memoryBytes >= memoryBytesMin ? giveOldRoom : undefined,
     setTimer: (delayMs, callback) => void setTimeout(callback, delayMs).unref(),
