@@ -24,6 +24,7 @@ export interface FileCalls {
 }
 
 const statNow = async (path: string): Promise<fs.Stats> => fs.statSync(path);
+const lstatNow = async (path: string): Promise<fs.Stats> => fs.lstatSync(path);
 const wholly = { recursive: true, force: true };
 const read = promisify(fs.read);
 const writev = promisify(fs.writev);
@@ -49,7 +50,10 @@ export const offLoopCalls: FileCalls = {
   readdir: (path) => callOffLoop("readdir", path),
   mkdir: (path, mode) => callOffLoop("mkdir", path, mode),
   rename: (from, to) => callOffLoop("rename", from, to),
-  remove: (path) => callOffLoop("rm", path, wholly),
+  async remove(path) {
+    // In Node 24, `rmSync` passes over a file on the way, which `rm` reports.
+    if (await unlessMissing(callOffLoop<fs.Stats>("lstat", path), undefined)) await callOffLoop("rm", path, wholly);
+  },
 };
 
 /**
@@ -69,7 +73,7 @@ export const blockingCalls: FileCalls = {
   rename: async (from, to) => fs.renameSync(from, to),
   async remove(path) {
     // Mostly there is nothing, and Node would load its code for removing trees.
-    if (fs.lstatSync(path, { throwIfNoEntry: false }) !== undefined) fs.rmSync(path, wholly);
+    if (await unlessMissing(lstatNow(path), undefined)) fs.rmSync(path, wholly);
   },
 };
 
