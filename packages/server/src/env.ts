@@ -25,6 +25,8 @@ export interface Clock {
   defer(callback: () => void): void;
   /** Works like `defer`, but after all that is deferred in the iteration has run and its responses have been written. */
   deferLast?(callback: () => void): void;
+  /** @internal Whether the event loop has lately spent much of its time waiting for a core. */
+  isShortOfCpu?(): boolean;
 }
 
 export interface Random {

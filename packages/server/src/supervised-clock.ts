@@ -20,5 +20,6 @@ export function supervisedClock(clock: Clock, failed: (error: Error) => void): C
     setTimer: (delayMs, callback) => clock.setTimer(delayMs, supervised(callback)),
     defer: (callback) => clock.defer(supervised(callback)),
     deferLast: (callback) => (clock.deferLast ?? clock.defer).call(clock, supervised(callback)),
+    isShortOfCpu: () => clock.isShortOfCpu?.() === true,
   };
 }

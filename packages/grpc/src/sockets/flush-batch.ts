@@ -3,6 +3,7 @@
  * so that responses that became ready together are written together.
  */
 
+import { performance } from "node:perf_hooks";
 import { nextTick, queueMicrotask, setImmediate } from "./real-timers.js";
 
 /**

@@ -3,25 +3,37 @@ import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { SocketDriver } from "./socket-driver.js";
 
-test.each([
-  ["large chunks of many frames that take long", 1, 65_536, 400, 3],
-  ["large chunks that are quick", 32, 65_536, 400, 0],
-  ["large chunks of few frames, for 20 ms", 20, 65_536, 20, 1],
-  ["large chunks of few frames on a slow machine, for a mebibyte", 16, 65_536, 20, 5],
-  ["large chunks of some frames on a slow machine, for 512 frames", 6, 65_536, 100, 10],
-  ["large chunks that take very long, for 150 ms", 3, 65_536, 20, 50],
-  ["small chunks", 32, 100, 400, 3],
-])("an iteration reads %s: %i of 32", async (_, expected, chunkBytes, frames, chunkMs) => {
+/** Each connection gets 32 chunks at once. Returns how many chunks each iteration has read. */
+async function readAll({ connections = 1, chunkBytes = 65_536, frames, chunkMs }) {
   let chunks = 0;
-  const socket = Object.assign(new PassThrough(), { setNoDelay() {} });
-  const receive = () => {
-    connection.frameCount = ++chunks * frames;
-  };
-  const connection = { receive, frameCount: 0, flush: () => [], readDelayMs: 0, congested: false, over: false };
-  new SocketDriver(socket, connection, { now: () => chunks * chunkMs }).start(undefined);
-  for (let i = 0; i < 32; i++) socket.push(Buffer.alloc(chunkBytes));
+  for (let made = 0; made < connections; made++) {
+    const socket = Object.assign(new PassThrough(), { setNoDelay() {} });
+    const receive = () => {
+      chunks++;
+      connection.frameCount += frames;
+    };
+    const connection = { receive, frameCount: 0, flush: () => [], readDelayMs: 0, congested: false, over: false };
+    new SocketDriver(socket, connection, { now: () => chunks * chunkMs }).start(undefined);
+    for (let i = 0; i < 32; i++) socket.push(Buffer.alloc(chunkBytes));
+  }
   await new Promise((resolve) => process.nextTick(resolve));
-  const inFirstIteration = chunks;
-  await setImmediate();
-  expect([inFirstIteration, chunks]).toEqual([expected, Math.min(32, 2 * expected)]);
+  const counts = [];
+  for (let before = 0; before < 32 * connections; await setImmediate()) {
+    counts.push(chunks - before);
+    before = chunks;
+  }
+  return counts;
+}
+
+test.each([
+  ["large chunks of many frames that take long", { frames: 400, chunkMs: 3 }, [1, 1]],
+  ["large chunks that are quick", { frames: 400, chunkMs: 0 }, [32]],
+  ["large chunks of few frames for 20 ms", { frames: 20, chunkMs: 1 }, [20, 12]],
+  ["a mebibyte on a slow machine", { frames: 20, chunkMs: 5 }, [16, 16]],
+  ["512 frames on a slow machine", { frames: 100, chunkMs: 10 }, [6, 6]],
+  ["very slow chunks for 130 ms more", { frames: 20, chunkMs: 50 }, [4, 4]],
+  ["five connections for 130 ms more in all", { connections: 5, frames: 20, chunkMs: 50 }, [8, 8]],
+  ["all small chunks", { chunkBytes: 100, frames: 400, chunkMs: 3 }, [32]],
+])("an iteration reads %s", async (_, input, expected) => {
+  expect((await readAll(input)).slice(0, 2)).toEqual(expected);
 });

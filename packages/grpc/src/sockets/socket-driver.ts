@@ -23,11 +23,25 @@ const goodbyeMs = 1000;
  */
 const heavyChunk = { bytes: 32 * 1024, frames: 256, ms: 1 } as const;
 /**
- * Chunks with few frames are read in a row until they have taken `ms` and have brought either `bytes` or `frames`, or until
- * they have taken `msMax`. A process that waits for a core can spend 20 ms on one chunk. By time alone it would then read
- * four puts of a Kubernetes object in an iteration, and the client's window updates would wait behind the others.
+ * Chunks with few frames are read in a row until they have taken `ms`, and have brought either `bytes` or `frames`. A process
+ * that waits for a core can spend 20 ms on one chunk. By time alone it would then read four puts of a Kubernetes object in
+ * an iteration, and the client's window updates would wait behind the others.
  */
-const largeChunks = { ms: 20, bytes: 1 << 20, frames: 512, msMax: 150 } as const;
+const largeChunks = { ms: 20, bytes: 1 << 20, frames: 512 } as const;
+/** For how long all connections together may read beyond that time in one iteration. */
+const overtimeMsMax = 130;
+/** When the first connection of this iteration began to do so. */
+let overtimeBeganMs: number | undefined;
+
+function hasOvertime(nowMs: number): boolean {
+  if (overtimeBeganMs === undefined) {
+    overtimeBeganMs = nowMs;
+    setImmediate(() => {
+      overtimeBeganMs = undefined;
+    });
+  }
+  return nowMs - overtimeBeganMs < overtimeMsMax;
+}
 
 export class SocketDriver {
   readonly #socket: Socket;
@@ -100,7 +114,7 @@ export class SocketDriver {
     sums.frames += frames;
     const isEnough = sums.bytes >= largeChunks.bytes || sums.frames >= largeChunks.frames;
     const isHeavy = ms >= heavyChunk.ms && frames >= heavyChunk.frames;
-    if (isHeavy || sums.ms >= (isEnough ? largeChunks.ms : largeChunks.msMax)) this.#throttle(0);
+    if (isHeavy || (sums.ms >= largeChunks.ms && (isEnough || !hasOvertime(this.#timers.now())))) this.#throttle(0);
   }
 
   #throttle(delayMs: number): void {

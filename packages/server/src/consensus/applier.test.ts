@@ -98,10 +98,14 @@ test.each([
 function backlog(count) {
   const store = new StoreFixture();
   const deferred = [];
-  const state = { nowMs: 0, applied: 0 };
+  const state = { nowMs: 0, applied: 0, isShortOfCpu: true };
   const ports = {
     unitsPerIteration: 100_000,
-    clock: { now: () => state.nowMs, defer: (callback) => deferred.push(callback) },
+    clock: {
+      now: () => state.nowMs,
+      isShortOfCpu: () => state.isShortOfCpu,
+      defer: (callback) => deferred.push(callback),
+    },
     machine: store.machine,
     backend: () => store.backend,
     wantsResult: () => false,
@@ -121,17 +125,24 @@ function backlog(count) {
   return { store, deferred, state, entries, applier: new Applier(ports, { index, term: 1, confState: {} }) };
 }
 
-test("a slice lasts as long as the other work before it, from 10 to 100 ms", () => {
-  const { deferred, state, entries, applier } = backlog(200);
-  applier.enqueue(entries, () => {});
-  const slices = [1, 20, 500, 0].map((otherMs) => {
-    const before = state.applied;
-    state.nowMs += otherMs;
-    deferred.shift()();
-    return state.applied - before;
-  });
-  expect(slices).toEqual([10, 20, 100, 10]);
-});
+test.each([
+  [30, false],
+  [100, true],
+])(
+  "a slice lasts as long as the other work before it, from 10 to %i ms (short of CPU time: %s)",
+  (msMax, isShortOfCpu) => {
+    const { deferred, state, entries, applier } = backlog(200);
+    state.isShortOfCpu = isShortOfCpu;
+    applier.enqueue(entries, () => {});
+    const slices = [1, 20, 500, 0].map((otherMs) => {
+      const before = state.applied;
+      state.nowMs += otherMs;
+      deferred.shift()();
+      return state.applied - before;
+    });
+    expect(slices).toEqual([10, 20, msMax, 10]);
+  },
+);
 
 test("the time that a wait has given is shared by the following batches, and is used only once", () => {
   const { deferred, state, entries, applier } = backlog(200);

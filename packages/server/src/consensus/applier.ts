@@ -78,7 +78,7 @@ export const applyUnitsPerTurn = 3000;
  * backlog has waited for other work, the next slices may together take as long as that, so that a busy member does not fall
  * behind its log. One slice would not do, because it also ends with its batch.
  */
-const sliceMs = { min: 10, max: 100 };
+const sliceMs = { min: 10, max: 30, shortOfCpuMax: 100 };
 const entryUnits = 3;
 /** Rows are fetched for so many entries after the applied one. One look ahead also ends at so many pending rows. */
 const entriesAheadMax = 256;
@@ -238,10 +238,15 @@ export class Applier {
     const nowMs = this.#ports.clock.now();
     this.#options.nowMs = nowMs;
     this.#lookedAtMs = nowMs;
-    if (this.#yieldedAtMs !== undefined) this.#creditMs = Math.min(nowMs - this.#yieldedAtMs, sliceMs.max);
+    if (this.#yieldedAtMs !== undefined) this.#creditMs = this.#creditFor(nowMs - this.#yieldedAtMs);
     this.#yieldedAtMs = undefined;
     this.#applyUntil(nowMs + Math.max(sliceMs.min, this.#creditMs));
     this.#creditMs = Math.max(0, this.#creditMs - (this.#lookedAtMs - nowMs));
+  }
+
+  #creditFor(waitedMs: number): number {
+    if (waitedMs <= sliceMs.max) return waitedMs;
+    return this.#ports.clock.isShortOfCpu?.() === true ? Math.min(waitedMs, sliceMs.shortOfCpuMax) : sliceMs.max;
   }
 
   #applyUntil(endMs: number): void {

@@ -12,9 +12,9 @@ export const busyShare = 0.5;
 /** No scheduled work begins once that of an iteration has taken this long. */
 export const iterationMsMax = 30;
 /**
- * After other work of more than `afterMs`, the queues that serve clients' reads may together take as long as the rest of
- * that work, up to `msMax`. On an overloaded machine an iteration takes hundreds of milliseconds, and reads would otherwise
- * outlast their deadlines or the history.
+ * While the member is short of CPU time, the queues that serve clients' reads may go on until the scheduled work has taken
+ * as long as the other work minus `afterMs`, and at most `msMax`. An iteration then takes hundreds of milliseconds, and reads
+ * would otherwise outlast their deadlines or the history.
  */
 export const longIteration = { afterMs: 30, msMax: 150 } as const;
 /** Milliseconds of work that a flow gets before the next flow of the same queue is served. */
@@ -54,7 +54,7 @@ export const workQueues: Readonly<Record<WorkQueueName, WorkLimits>> = {
   // Copies of the whole database. A follower or an operator waits for each, and few run at a time.
   transfers: { weight: 8, costMsMin: iterationBudgetMs },
   // The gateway counts the bodies and responses that wait here.
-  json: { weight: 4, costMsMin: 0.01 },
+  json: { weight: 4, costMsMin: 0.01, servesReads: true },
   locks: { weight: 4, costMsMin: 0.5, depthMax: 20_000, bytesMax: 64 * mebibyte },
   bulk: { weight: 2, costMsMin: 0.5, servesReads: true },
   "watch-sync": { weight: 2, costMsMin: 1, servesReads: true },

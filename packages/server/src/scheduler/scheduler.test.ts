@@ -18,7 +18,7 @@ beforeEach(() => {
   nowMs = 0;
   deferred = [];
   usedMs = {};
-  clock = { now: () => nowMs, defer: (callback) => void deferred.push(callback) };
+  clock = { now: () => nowMs, isShortOfCpu: () => true, defer: (callback) => void deferred.push(callback) };
   metrics = new QueueMetrics();
   scheduler = new Scheduler(clock, metrics);
 });
@@ -91,14 +91,21 @@ describe("the scheduler", () => {
 
   test("takes the further time of long reads from no other queue, and does not hold it against them", () => {
     keepBusy("bulk", "list", 1);
-    keepBusy("json", "json", 1);
+    keepBusy("locks", "locks", 1);
     for (let i = 0; i < 10; i++) {
       spend("writes", 200);
       iterate();
     }
-    expect([usedMs["list"], usedMs["json"]]).toEqual([1300, 200]);
+    expect([usedMs["list"], usedMs["locks"]]).toEqual([1300, 200]);
     for (let i = 0; i < 15; i++) iterate();
-    expect([usedMs["list"], usedMs["json"]]).toEqual([1310, 220]);
+    expect([usedMs["list"], usedMs["locks"]]).toEqual([1310, 220]);
+  });
+
+  test("gives reads no further time on a core of its own", () => {
+    clock.isShortOfCpu = () => false;
+    keepBusy("gets", "gets", 1);
+    spend("writes", 1000);
+    expect(iterate()).toBe(30);
   });
 
   test("divides the further time among gets, lists and watchers by weight", () => {

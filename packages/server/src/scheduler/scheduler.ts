@@ -32,7 +32,7 @@ export interface WorkQueue {
   of(flow: Flow): Pick<Clock, "defer">;
 }
 
-export type SchedulerClock = Pick<Clock, "now" | "defer" | "deferLast">;
+export type SchedulerClock = Pick<Clock, "now" | "defer" | "deferLast" | "isShortOfCpu">;
 
 interface Lane extends WorkLimits {
   readonly waiting: FairQueue<() => void>;
@@ -141,7 +141,7 @@ export class Scheduler {
 
   /** No other queue could have had this time, so it does not count against the shares of later iterations. */
   #serveReads(msMax: number): void {
-    if (msMax <= 0) return;
+    if (msMax <= 0 || this.#clock.isShortOfCpu?.() !== true) return;
     const lanes = this.#readLanes.map((lane) => ({ ...lane, virtualMs: 0 }));
     for (let leftMs = msMax, lane = this.#next(lanes); leftMs > 0 && lane !== undefined; lane = this.#next(lanes)) {
       const costMs = this.#serveOne(lane);

@@ -8,7 +8,7 @@ const { path, table }: FetchOptions = workerData;
 const preloader = new LmdbPreloader(path, table);
 
 parentPort?.on("message", (keys: readonly string[]) => {
-  preloader.refresh();
+  preloader.refresh({ keepsPages: true });
   for (const key of keys) preloader.load(Buffer.from(key, "latin1"));
   parentPort?.postMessage(undefined);
 });

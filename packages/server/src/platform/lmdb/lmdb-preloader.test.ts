@@ -40,7 +40,7 @@ test("the last read for a value holds that value and its page header, also after
   for (let id = 0; id < 3000; id += 100) expect(load(id), `block ${id}`).toBe(isLarge(id));
   for (let commit = 0; commit < 2; commit++) {
     blocks.putSync(blockKey(600), randomBytes(20_000));
-    preloader.refresh();
+    preloader.refresh({ keepsPages: true });
     expect(load(600)).toBe(true);
   }
 });
@@ -50,9 +50,12 @@ test("between two commits, each batch reads only the meta pages, the leaf and th
   for (const id of [0, 2700]) preloader.load(blockKey(id));
   const reads = vi.spyOn(fs, "readSync");
   onTestFinished(() => reads.mockRestore());
-  preloader.refresh();
+  preloader.refresh({ keepsPages: true });
   preloader.load(blockKey(0));
   expect(reads).toHaveBeenCalledTimes(3);
+  preloader.refresh();
+  preloader.load(blockKey(0));
+  expect(reads).toHaveBeenCalledTimes(3 + 6);
 });
 
 test("no damaged page makes it throw or read without end", () => {
@@ -71,7 +74,8 @@ test("no damaged page makes it throw or read without end", () => {
     for (const byte of [0, 1, 0x7f, 0xff]) {
       fs.writeSync(fd, Buffer.alloc(4096, byte), 0, 4096, offset);
       reads.mockClear();
-      new LmdbPreloader(copy, "blocks").load(blockKey(1500));
+      preloader.refresh();
+      preloader.load(blockKey(1500));
       expect(reads.mock.calls.length).toBeLessThan(200);
     }
     fs.writeSync(fd, intact, offset, 4096, offset);

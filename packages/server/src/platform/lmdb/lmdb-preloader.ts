@@ -56,8 +56,12 @@ export class LmdbPreloader {
     this.#tableKey = Buffer.from(`${table}\0`);
   }
 
-  /** The next search begins at the last commit. */
-  refresh(): void {
+  /**
+   * The next search begins at the last commit. With `keepsPages`, the pages that were read since that commit are not read
+   * again, so `load` does not notice if the disk has lost them meanwhile.
+   */
+  refresh({ keepsPages = false }: { readonly keepsPages?: boolean } = {}): void {
+    if (!keepsPages) this.#transaction = undefined;
     this.#isRefreshDue = true;
   }
 

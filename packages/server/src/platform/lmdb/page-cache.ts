@@ -134,7 +134,7 @@ export class PageCache {
     const end = await this.#readRest().catch((): PassEnd => "impossible");
     this.#hasFit = end !== "impossible";
     if (end === "complete") this.#setWarm();
-    if (end !== "interrupted") this.#passOffset = 0;
+    if (end === "impossible") this.#passOffset = 0;
     const pauseMs = end === "interrupted" ? 0 : pauseFactor * this.#readMs;
     this.#nextPassMs = performance.now() + Math.max(pauseMsMin, pauseMs);
     this.#pass = undefined;
@@ -142,6 +142,7 @@ export class PageCache {
 
   #setWarm(): void {
     this.#isCold = false;
+    this.#passOffset = 0;
     this.#hits = hitsMin.block;
     this.#countedAtMs = Number.NEGATIVE_INFINITY;
   }

@@ -102,6 +102,8 @@ export class HeapGrowth {
     const { giveOldRoom, setTimer } = this.#ports;
     if (giveOldRoom === undefined) return;
     if (room !== this.#period?.room) giveOldRoom(room.percent);
+    // The next call then judges this period alone.
+    this.#ports.isShortOfCpu();
     const period = { room, majorCount: 0 };
     this.#period = period;
     setTimer(room.periodMs, () => {

@@ -1,9 +1,10 @@
 /**
  * Tells whether the calling thread has lately had to wait for a core, because other threads or a CPU limit kept it from
- * running. Work that only saves time or memory later can then be put off. A thread that is busy on a core of its own does not wait.
+ * running. A thread that is busy on a core of its own does not wait.
  */
 
 import fs from "node:fs";
+import { performance } from "node:perf_hooks";
 
 /** Over a shorter time, one burst of another thread would decide. */
 const intervalMsMin = 250;
