@@ -57,7 +57,8 @@ export const workQueues: Readonly<Record<WorkQueueName, WorkLimits>> = {
   json: { weight: 4, costMsMin: 0.01, servesReads: true },
   locks: { weight: 4, costMsMin: 0.5, depthMax: 20_000, bytesMax: 64 * mebibyte },
   bulk: { weight: 2, costMsMin: 0.5, servesReads: true },
-  "watch-sync": { weight: 2, costMsMin: 1, servesReads: true },
+  // With the time of `longIteration`, many watchers that catch up make all other calls several times slower.
+  "watch-sync": { weight: 2, costMsMin: 1 },
   scrapes: { weight: 1, costMsMin: iterationBudgetMs, depthMax: 1000 },
   console: { weight: 1, costMsMin: iterationBudgetMs, depthMax: 256 },
   background: { weight: 1, costMsMin: iterationBudgetMs },

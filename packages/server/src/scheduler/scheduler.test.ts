@@ -108,11 +108,11 @@ describe("the scheduler", () => {
     expect(iterate()).toBe(30);
   });
 
-  test("divides the further time among gets, lists and watchers by weight", () => {
+  test("divides the further time among gets and lists by weight, and gives watchers none", () => {
     for (const queue of ["gets", "bulk", "watch-sync"] as const) keepBusy(queue, queue, 1);
     spend("writes", 1000);
     iterate();
-    expect(usedMs).toEqual({ writes: 1000, gets: 100, bulk: 25, "watch-sync": 25 });
+    expect(usedMs).toEqual({ writes: 1000, gets: 116, bulk: 29, "watch-sync": 5 });
   });
 
   test("runs several slices of a promised task in a long iteration", () => {
