@@ -1,5 +1,5 @@
 /**
- * A careful client beside a greedy one, each on its own connection to the leader of three members. Each row starts a new
+ * A careful client beside a greedy one, each on its own connection to the leader of three members. Each run starts a new
  * cluster and measures the greedy client alone, the careful client alone, and both together.
  */
 
@@ -13,11 +13,12 @@ import { type CarefulResult, carefully, type Latency } from "./fairness/careful.
 import type { GreedyOrder, GreedyResult } from "./fairness/greedy.js";
 import { greedyLoads } from "./fairness/greedy-loads.js";
 import { bytes, Wire } from "./fairness/wire.js";
+import { type Commands, entriesOf, inTurns, mapServers, type PerServer, printFigure } from "./servers.js";
+import { median } from "./table.js";
 
 export interface FairnessOptions {
-  readonly ours: readonly string[];
-  /** Undefined: only ours is measured. */
-  readonly peer: readonly string[] | undefined;
+  readonly servers: Commands;
+  readonly runs: number;
   readonly flags: readonly string[];
   readonly directory: string;
   readonly seconds: number;
@@ -33,10 +34,11 @@ interface Measured {
   readonly elections: number;
 }
 
-export interface FairnessRow {
+/** The runs of one server. */
+type Runs = readonly Measured[];
+
+export interface FairnessRow extends PerServer<Runs> {
   readonly load: string;
-  readonly ours: Measured;
-  readonly peer: Measured | undefined;
 }
 
 export const fairnessLoads: readonly string[] = Object.keys(greedyLoads());
@@ -49,22 +51,34 @@ const writerGapMs = 3000;
 const timeoutMs = 60_000;
 
 export async function measureFairness(load: string, options: FairnessOptions): Promise<FairnessRow> {
-  const ours = await measure(load, "ours", options.ours, options);
-  // A peer that collapses under one load must not cost the other rows.
-  const failed = (error: unknown): undefined => void process.stderr.write(`  the peer was not measured: ${error}\n`);
-  return { load, ours, peer: options.peer && (await measure(load, "peer", options.peer, options).catch(failed)) };
+  const results = await inTurns(options.servers, options.runs, async (command, name): Promise<Runs> => {
+    try {
+      const measured = await measure(load, name, command, options);
+      printFigure(name, { name: `${load}: put p50`, unit: "ms", value: measured.loaded.put.p50Ms });
+      printFigure(name, { name: `${load}: put p99`, unit: "ms", value: measured.loaded.put.p99Ms });
+      return [measured];
+    } catch (error) {
+      if (name === "ours") throw error;
+      // Another server that collapses under one load must not cost the other rows.
+      process.stderr.write(`  a run of ${name} was not measured: ${error}\n`);
+      return [];
+    }
+  });
+  return { load, ...mapServers(results, (runs) => runs.flat()) };
 }
 
 /** The targets that our side has missed. */
-export function missedTargets({ ours, peer }: FairnessRow): string[] {
-  const isLate = (kind: "put" | "get"): boolean =>
-    ours.loaded[kind].p99Ms > Math.max((peer?.loaded[kind].p99Ms ?? 0) / 10, 3 * ours.idle[kind].p99Ms);
+export function missedTargets({ ours, peer = [] }: FairnessRow): string[] {
+  const isLate = (kind: "put" | "get"): boolean => {
+    const peerMs = peer.length === 0 ? 0 : latencyOf(peer, "loaded", kind).p99Ms;
+    return latencyOf(ours, "loaded", kind).p99Ms > Math.max(peerMs / 10, 3 * latencyOf(ours, "idle", kind).p99Ms);
+  };
   const checks = {
     "put p99": isLate("put"),
     "get p99": isLate("get"),
-    failures: ours.loaded.failures > 0,
-    leases: ours.loaded.leasesLost > 0,
-    elections: ours.elections > 0,
+    failures: ours.some(({ loaded }) => loaded.failures > 0),
+    leases: ours.some(({ loaded }) => loaded.leasesLost > 0),
+    elections: ours.some(({ elections }) => elections > 0),
     share: !(shareOf(ours) >= greedyShareMin),
   };
   return Object.entries(checks).flatMap(([name, isMissed]) => (isMissed ? [name] : []));
@@ -76,7 +90,9 @@ export function renderFairness(rows: readonly FairnessRow[]): string {
     [...titles, "elections", "greedy alone, per second", "its share", "its failures", "missed"],
     ...rows.flatMap((row) => [
       [row.load, "ours", ...cells(row.load, row.ours), missedTargets(row).join(", ")],
-      ...(row.peer === undefined ? [] : [["", "peer", ...cells(row.load, row.peer)]]),
+      ...entriesOf(row)
+        .filter(([name, runs]) => name !== "ours" && runs.length > 0)
+        .map(([name, runs]) => ["", name, ...cells(row.load, runs)]),
     ]),
   ];
   const widthOf = (column: number): number => Math.max(...table.map((line) => line[column]?.length ?? 0));
@@ -84,20 +100,31 @@ export function renderFairness(rows: readonly FairnessRow[]): string {
   return ["The careful client's latencies are p50 / p99 in ms.", ...lines.map((line) => line.trimEnd())].join("\n");
 }
 
-function cells(load: string, measured: Measured): string[] {
-  const { idle, loaded, alone, together, elections } = measured;
+/** Latencies and rates are medians of the runs, and counts are sums. */
+function cells(load: string, runs: Runs): string[] {
   const shown = ({ p50Ms, p99Ms }: Latency): string => `${p50Ms.toFixed(1)} / ${p99Ms.toFixed(1)}`;
+  const sum = (count: (run: Measured) => number): string => String(runs.reduce((total, run) => total + count(run), 0));
   return [
-    ...[idle.put, loaded.put, idle.get, loaded.get].map(shown),
-    ...[loaded.failures, loaded.leasesLost, elections].map(String),
-    `${alone.perSecond.toFixed(1)} ${greedyLoads()[load]?.unit}`,
-    `${Math.round(100 * shareOf(measured))} %`,
-    String(alone.failures + together.failures),
+    shown(latencyOf(runs, "idle", "put")),
+    shown(latencyOf(runs, "loaded", "put")),
+    shown(latencyOf(runs, "idle", "get")),
+    shown(latencyOf(runs, "loaded", "get")),
+    sum(({ loaded }) => loaded.failures),
+    sum(({ loaded }) => loaded.leasesLost),
+    sum(({ elections }) => elections),
+    `${median(runs.map(({ alone }) => alone.perSecond)).toFixed(1)} ${greedyLoads()[load]?.unit}`,
+    `${Math.round(100 * shareOf(runs))} %`,
+    sum(({ alone, together }) => alone.failures + together.failures),
   ];
 }
 
-function shareOf({ alone, together }: Measured): number {
-  return together.perSecond / alone.perSecond;
+function latencyOf(runs: Runs, phase: "idle" | "loaded", kind: "put" | "get"): Latency {
+  const latencies = runs.map((run) => run[phase][kind]);
+  return { p50Ms: median(latencies.map(({ p50Ms }) => p50Ms)), p99Ms: median(latencies.map(({ p99Ms }) => p99Ms)) };
+}
+
+function shareOf(runs: Runs): number {
+  return median(runs.map(({ alone, together }) => together.perSecond / alone.perSecond));
 }
 
 async function measure(

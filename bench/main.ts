@@ -3,7 +3,7 @@
  *
  *   --peer CMD       the other server; Go etcd built by tests/interop/build.sh when absent
  *   --ours CMD       our server, `node bin/etcd` when absent
- *   --previous CMD   an earlier release, measured as a third server in all rows but "fairness"
+ *   --previous CMD   an earlier release, measured as a third server
  *   --no-peer        leaves out the peer
  *   --alone          leaves out the peer and the earlier release
  *   --only TEXT      only rows whose name or group contains the text, in which x matches ×; may be repeated.
@@ -18,7 +18,7 @@
  *   --read-delay-ms N  puts them on a disk that adds so long to each read; needs root, gcc, FUSE and a loop device
  *   --json           prints JSON instead of the table
  *   --check          exits with 1 if a target is missed
- *   --greedy-scale F multiplies the callers, keys, watchers and waiters of the rows "fairness", which run once (1)
+ *   --greedy-scale F multiplies the callers, keys, watchers and waiters of the rows "fairness" (1)
  *   --no-ceiling     leaves out the generator's own rate against the null server
  *
  * `--only ordinary` measures the load of a small Kubernetes; it needs Go. Its parts are ordinary-pods, ordinary-random,
@@ -211,10 +211,7 @@ const fairness: FairnessRow[] = [];
 for (const load of fairnessLoads) {
   if (!isWanted(`fairness: ${load}`, "fairness")) continue;
   progress(`fairness: ${load}`);
-  const { ours, peer } = options.servers;
-  fairness.push(
-    await measureFairness(load, { ...options, ours, peer, flags: memberFlags, scale: Number(values["greedy-scale"]) }),
-  );
+  fairness.push(await measureFairness(load, { ...options, flags: memberFlags, scale: Number(values["greedy-scale"]) }));
 }
 if (values.json) console.log(JSON.stringify({ options, lines, fairness }, undefined, 2));
 else {
