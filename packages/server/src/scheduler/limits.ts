@@ -42,23 +42,25 @@ export interface WorkLimits extends QueueLimits {
   readonly costMsMin: number;
   /** The part of its time that counts towards the budget; all of it counts among the queues. Default: 1. */
   readonly chargedShare?: number;
-  /** Whether it gets the additional time of `longIteration`. */
-  readonly servesReads?: boolean;
+  /**
+   * Its part in the further time of `longIteration`, which lasts only while a queue that `extends` it has work. One that
+   * `shares` it keeps its weight beside those, but does not make iterations longer by itself.
+   */
+  readonly overtime?: "extends" | "shares";
 }
 
 /** Queues whose requests wait for time on the event loop, in the order of priority. */
 export const workQueues: Readonly<Record<WorkQueueName, WorkLimits>> = {
   // Writes run as they arrive, and would leave gets a small part of a busy iteration.
-  gets: { weight: 8, costMsMin: 0, chargedShare: 0.1, servesReads: true, depthMax: 100_000, bytesMax: 64 * mebibyte },
-  reads: { weight: 8, costMsMin: 0, servesReads: true, depthMax: 20_000, bytesMax: 64 * mebibyte },
+  gets: { weight: 8, costMsMin: 0, chargedShare: 0.1, overtime: "extends", depthMax: 100_000, bytesMax: 64 * mebibyte },
+  reads: { weight: 8, costMsMin: 0, overtime: "extends", depthMax: 20_000, bytesMax: 64 * mebibyte },
   // Copies of the whole database. A follower or an operator waits for each, and few run at a time.
   transfers: { weight: 8, costMsMin: iterationBudgetMs },
   // The gateway counts the bodies and responses that wait here.
-  json: { weight: 4, costMsMin: 0.01, servesReads: true },
-  locks: { weight: 4, costMsMin: 0.5, depthMax: 20_000, bytesMax: 64 * mebibyte },
-  bulk: { weight: 2, costMsMin: 0.5, servesReads: true },
-  // With the time of `longIteration`, many watchers that catch up make all other calls several times slower.
-  "watch-sync": { weight: 2, costMsMin: 1 },
+  json: { weight: 4, costMsMin: 0.01, overtime: "extends" },
+  locks: { weight: 4, costMsMin: 0.5, overtime: "shares", depthMax: 20_000, bytesMax: 64 * mebibyte },
+  bulk: { weight: 2, costMsMin: 0.5, overtime: "extends" },
+  "watch-sync": { weight: 2, costMsMin: 1, overtime: "shares" },
   scrapes: { weight: 1, costMsMin: iterationBudgetMs, depthMax: 1000 },
   console: { weight: 1, costMsMin: iterationBudgetMs, depthMax: 256 },
   background: { weight: 1, costMsMin: iterationBudgetMs },

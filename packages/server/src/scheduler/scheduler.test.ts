@@ -108,11 +108,24 @@ describe("the scheduler", () => {
     expect(iterate()).toBe(30);
   });
 
-  test("divides the further time among gets and lists by weight, and gives watchers none", () => {
+  test("divides the further time among gets, lists and watchers by weight", () => {
     for (const queue of ["gets", "bulk", "watch-sync"] as const) keepBusy(queue, queue, 1);
     spend("writes", 1000);
     iterate();
-    expect(usedMs).toEqual({ writes: 1000, gets: 116, bulk: 29, "watch-sync": 5 });
+    expect(usedMs).toEqual({ writes: 1000, gets: 100, bulk: 25, "watch-sync": 25 });
+  });
+
+  test("lets locks keep their share beside lists in the further time", () => {
+    for (const queue of ["bulk", "locks"] as const) keepBusy(queue, queue, 1);
+    spend("writes", 1000);
+    iterate();
+    expect(usedMs).toEqual({ writes: 1000, bulk: 50, locks: 100 });
+  });
+
+  test.each(["watch-sync", "locks"] as const)("gives %s no further time while no read waits", (queue) => {
+    keepBusy(queue, queue, 1);
+    spend("writes", 1000);
+    expect(iterate()).toBe(30);
   });
 
   test("runs several slices of a promised task in a long iteration", () => {

@@ -53,7 +53,6 @@ export class Scheduler {
   readonly queueBytesMax: number | undefined;
   readonly #clock: SchedulerClock;
   readonly #lanes: Lane[] = [];
-  readonly #readLanes: readonly Lane[];
   /** Since the queues were last served, which may be many iterations ago: a callback for each would slow short reads. */
   #usedMs = 0;
   #virtualMs = 0;
@@ -74,7 +73,6 @@ export class Scheduler {
       this.#addQueue(name, new FairQueue(name, clock, metrics, queueBytesMax)),
     ]);
     this.queues = Object.fromEntries(queues);
-    this.#readLanes = this.#lanes.filter(({ servesReads }) => servesReads);
     schedulers.set(clock, this);
   }
 
@@ -132,7 +130,7 @@ export class Scheduler {
         takenMs += costMs;
         lane.virtualMs += costMs / lane.weight;
       }
-      this.#serveReads(Math.min(waitedMs - longIteration.afterMs, longIteration.msMax) - takenMs);
+      this.#serveOvertime(Math.min(waitedMs - longIteration.afterMs, longIteration.msMax) - takenMs);
     } finally {
       this.#isDue = false;
       if (this.#usedMs >= iterationBudgetMs || this.#next() !== undefined) this.#wake();
@@ -140,10 +138,13 @@ export class Scheduler {
   };
 
   /** No other queue could have had this time, so it does not count against the shares of later iterations. */
-  #serveReads(msMax: number): void {
+  #serveOvertime(msMax: number): void {
     if (msMax <= 0 || this.#clock.isShortOfCpu?.() !== true) return;
-    const lanes = this.#readLanes.map((lane) => ({ ...lane, virtualMs: 0 }));
+    const lanes = this.#lanes
+      .filter(({ overtime }) => overtime !== undefined)
+      .map((lane) => ({ ...lane, virtualMs: 0 }));
     for (let leftMs = msMax, lane = this.#next(lanes); leftMs > 0 && lane !== undefined; lane = this.#next(lanes)) {
+      if (!lanes.some(({ overtime, waiting }) => overtime === "extends" && waiting.depth > 0)) return;
       const costMs = this.#serveOne(lane);
       leftMs -= costMs;
       lane.virtualMs += costMs / lane.weight;
