@@ -168,14 +168,16 @@ function checkBackup(
   );
   const text = hasFailed
     ? 'The members log the cause as "failed to take a backup".'
-    : "No attempt has failed, so one may still be running. A first backup copies the whole database. Run this command again in a minute, and check the backup store if nothing has changed.";
+    : "No attempt has failed, so one may still be running. A first backup copies the whole database, and a new leader may have to compare all of it. Run this command again in a minute, and check the backup store if nothing has changed.";
   const step = { text, commands: [] };
   const lag = highest("etcd_ts_backup_lag_seconds");
   if (lag > backupLagSeconds.warning) {
     const severity = lag > backupLagSeconds.critical ? "critical" : "warning";
     const [code] = writers.flatMap(({ member }) => member.probe.view?.backup?.errorCode ?? []);
     const cause = code === undefined ? "" : ` The error was: ${code}.`;
-    return [result("backup", severity, `The continuous backup is ${wholeSeconds(lag * 1000)} behind.${cause}`, step)];
+    return [
+      result("backup", severity, `The continuous backup is at least ${wholeSeconds(lag * 1000)} behind.${cause}`, step),
+    ];
   }
   const lastMs = highest("etcd_ts_backup_last_success_timestamp_seconds") * 1000;
   if (lastMs === 0 && hasFailed) {

@@ -18,12 +18,32 @@ test.each([-600_000, 600_000])("the lag ignores a step of the clock by %i ms", (
     listener = given;
     return { start: () => {} };
   };
-  new BackupShipper({ member: { clock, metrics, isLeader: true, onLeaderChange: () => {} }, create }).start();
+  new BackupShipper({
+    member: { clock, logger: new FakeLogger(), metrics, isLeader: true, onLeaderChange: () => {} },
+    create,
+  }).start();
   now = 5000;
   listener.caughtUp(clock.wallTime() - 500, 7, 500);
   [now, offsetMs] = [75_000, offsetMs + stepMs];
   tick();
   expect(metrics.backup.lagSeconds).toBe(70.5);
+});
+
+test.each([
+  ["a leader that uploads nothing", { isLeader: true, uploads: false }, [60, 120]],
+  ["a leader that keeps up", { isLeader: true, uploads: true }, []],
+  ["a follower", { isLeader: false, uploads: false }, []],
+])("the lags that %s logs", async (_, { isLeader, uploads }, expected) => {
+  const [clock, log, metrics] = [new FakeClock(), vi.fn(), new MemberMetrics({ extensive: false })];
+  const create = vi.fn(() => ({ start() {} }));
+  new BackupShipper({ member: { clock, logger: { log }, metrics, isLeader, onLeaderChange() {} }, create }).start();
+  for (let second = 0; second < 150; second++) {
+    await clock.advance(1000);
+    if (uploads) create.mock.calls[0][0].caughtUp(1000, 7);
+  }
+  expect(log.mock.calls).toEqual(
+    expected.map((lag) => ["warn", "the continuous backup is behind", { "lag-seconds": lag }]),
+  );
 });
 
 test("a member stops although its last shipment and the closing of the store fail", async () => {

@@ -27,6 +27,8 @@ export interface ShipperPorts {
 const lagIntervalMs = 1000;
 /** A store that is absent fails once a second. */
 const failureLogIntervalMs = 60_000;
+/** A backup can be slow without failing. It is reported from this lag on, at this interval. */
+const lagLogMs = 60_000;
 /** No other member may be left to ship the changes of the last second, so a member that stops leading ships once more. */
 const finalShipmentMs = 5000;
 /** A directory on a file system that hangs cannot be cancelled, and must not keep the member from stopping. */
@@ -45,6 +47,7 @@ export class BackupShipper {
   #obstacle: BackupView["obstacle"];
   #errorCode: string | undefined;
   #failureLoggedAt = Number.NEGATIVE_INFINITY;
+  #lagLoggedAt = Number.NEGATIVE_INFINITY;
 
   constructor(ports: ShipperPorts) {
     this.#ports = ports;
@@ -72,7 +75,19 @@ export class BackupShipper {
 
   #tick(): void {
     this.#update();
+    this.#logLag();
     this.#timer = this.#ports.member.clock.setTimer(lagIntervalMs, () => this.#tick());
+  }
+
+  #logLag(): void {
+    if (this.#behindSince === undefined || this.#isInDoubt) return;
+    const { clock, logger } = this.#ports.member;
+    const now = clock.now();
+    if (now - Math.max(this.#behindSince, this.#lagLoggedAt) < lagLogMs) return;
+    this.#lagLoggedAt = now;
+    logger.log("warn", "the continuous backup is behind", {
+      "lag-seconds": Math.floor((now - this.#behindSince) / 1000),
+    });
   }
 
   #update(): void {
