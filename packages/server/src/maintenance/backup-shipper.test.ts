@@ -32,16 +32,18 @@ test.each([-600_000, 600_000])("the lag ignores a step of the clock by %i ms", (
 test.each([
   ["a leader that uploads nothing", { isLeader: true, uploads: false }, [60, 120]],
   ["a leader that keeps up", { isLeader: true, uploads: true }, []],
+  ["a leader whose store fails", { isLeader: true, uploads: false, fails: true }, []],
   ["a follower", { isLeader: false, uploads: false }, []],
-])("the lags that %s logs", async (_, { isLeader, uploads }, expected) => {
+])("the lags that %s logs", async (_, { isLeader, uploads, fails }, expected) => {
   const [clock, log, metrics] = [new FakeClock(), vi.fn(), new MemberMetrics({ extensive: false })];
   const create = vi.fn(() => ({ start() {} }));
   new BackupShipper({ member: { clock, logger: { log }, metrics, isLeader, onLeaderChange() {} }, create }).start();
   for (let second = 0; second < 150; second++) {
     await clock.advance(1000);
+    if (fails) create.mock.calls[0][0].failed(new Error("EIO"));
     if (uploads) create.mock.calls[0][0].caughtUp(1000, 7);
   }
-  expect(log.mock.calls).toEqual(
+  expect(log.mock.calls.filter(([level]) => level === "warn")).toEqual(
     expected.map((lag) => ["warn", "the continuous backup is behind", { "lag-seconds": lag }]),
   );
 });

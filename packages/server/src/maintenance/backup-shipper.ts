@@ -84,6 +84,8 @@ export class BackupShipper {
     const { clock, logger } = this.#ports.member;
     const now = clock.now();
     if (now - Math.max(this.#behindSince, this.#lagLoggedAt) < lagLogMs) return;
+    // The errors of a store that keeps failing say more.
+    if (now - this.#failureLoggedAt < 2 * failureLogIntervalMs) return;
     this.#lagLoggedAt = now;
     logger.log("warn", "the continuous backup is behind", {
       "lag-seconds": Math.floor((now - this.#behindSince) / 1000),

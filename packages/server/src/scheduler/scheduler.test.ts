@@ -91,14 +91,14 @@ describe("the scheduler", () => {
 
   test("takes the further time of long reads from no other queue, and does not hold it against them", () => {
     keepBusy("bulk", "list", 1);
-    keepBusy("locks", "locks", 1);
+    keepBusy("background", "background", 2);
     for (let i = 0; i < 10; i++) {
       spend("writes", 200);
       iterate();
     }
-    expect([usedMs["list"], usedMs["locks"]]).toEqual([1300, 200]);
+    expect([usedMs["list"], usedMs["background"]]).toEqual([1400, 100]);
     for (let i = 0; i < 15; i++) iterate();
-    expect([usedMs["list"], usedMs["locks"]]).toEqual([1310, 220]);
+    expect([usedMs["list"], usedMs["background"]]).toEqual([1421, 110]);
   });
 
   test("gives reads no further time on a core of its own", () => {
