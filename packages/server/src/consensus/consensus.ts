@@ -305,6 +305,7 @@ export class Consensus {
       clock,
       logger,
       electionTimeoutMs: this.electionTimeoutMs,
+      requestTimeoutMs: this.requestTimeoutMs,
       // Without pre-vote a paced follower that campaigns in vain would delay those that can win.
       pacing: settings.preVote ? settings.pacing : { ...settings.pacing, heldMsMax: 0 },
       proposalBatchBytesMax,

@@ -16,7 +16,7 @@ export class ForwardedProposals {
     return this.#held.length === 0;
   }
 
-  /** `untilMs` is monotonic, and never less than in the call before. */
+  /** `untilMs` is monotonic. */
   hold(message: Message, untilMs: number): void {
     const bytes = message.entries.reduce((sum, { data }) => sum + (data?.length ?? 0), 0);
     if (this.#held.length >= waitLimits.forwardedMessages || this.#bytes + bytes > waitLimits.forwardedBytes) return;

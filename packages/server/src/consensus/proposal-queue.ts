@@ -40,6 +40,7 @@ export interface ProposalQueuePorts {
   readonly events: ProposalQueueEvents;
   readonly stall: DiskStall;
   readonly electionTimeoutMs: number;
+  readonly requestTimeoutMs: number;
   readonly proposalBatchBytesMax: number;
   isTransferring(): boolean;
   /** Handles a message that has waited here as if it had just arrived. */
@@ -75,12 +76,11 @@ export class ProposalQueue {
 
   /** Takes another member's proposals. A `logTerm` binds them to that term: they are appended here in it, or nowhere. */
   receive(message: Message): void {
-    const { raft, clock, events, electionTimeoutMs } = this.#ports;
+    const { raft, clock, events } = this.#ports;
     const { id, lead, term } = raft;
     if (message.logTerm !== 0 && (lead !== id || term !== message.logTerm)) return;
     if (!this.#takesProposals || !this.#forwarded.isEmpty) {
-      // Raft gives a transferee one election timeout, and an election may take another.
-      this.#forwarded.hold(message, clock.now() + 2 * electionTimeoutMs);
+      this.#forwarded.hold(message, clock.now() + this.#heldMsMax);
       return;
     }
     const entries = (lead === id ? events.appending?.(message.from, message.entries) : undefined) ?? message.entries;
@@ -130,9 +130,19 @@ export class ProposalQueue {
     for (const { key } of taken) events.proposalDropped(key, "by raft");
   }
 
+  get #heldMsMax(): number {
+    const { stall, electionTimeoutMs, requestTimeoutMs } = this.#ports;
+    // If the disk recovers before anybody takes over, the term continues, and no member sends its proposals again.
+    if (stall.isHandingOver || stall.isSuspended) return requestTimeoutMs;
+    // Raft gives a transferee one election timeout, and an election may take another.
+    return 2 * electionTimeoutMs;
+  }
+
   /** Reads Raft's current state, because a tick or a message may have deposed the leader since the last Ready. */
   get #takesProposals(): boolean {
-    const { raft, events } = this.#ports;
-    return raft.lead !== none && !this.#ports.isTransferring() && events.holdsProposals?.() !== true;
+    const { raft, events, stall } = this.#ports;
+    return (
+      raft.lead !== none && !stall.isSuspended && !this.#ports.isTransferring() && events.holdsProposals?.() !== true
+    );
   }
 }

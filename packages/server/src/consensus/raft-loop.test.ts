@@ -40,6 +40,7 @@ const heartbeatOfLeader = createMessage({ type: MessageType.heartbeat, from: 2n,
 
 const limits = {
   electionTimeoutMs: 1000,
+  requestTimeoutMs: 7000,
   pacing: pacingLimits,
   proposalBatchBytesMax: 1_000_000,
 };
@@ -71,7 +72,7 @@ function follower(work?: () => number, readsWait = () => false, isDiskBusy = () 
   const writes: number[] = [];
   /** What was done with entries, in order. */
   const steps: string[] = [];
-  const state = { inLoop: 0, nowMs: 0, isQuiet: false };
+  const state = { inLoop: 0, nowMs: 0, isQuiet: false, stalled: undefined };
   const loop = new RaftLoop({
     raft,
     log: storage,
@@ -81,6 +82,7 @@ function follower(work?: () => number, readsWait = () => false, isDiskBusy = () 
       save: async (_, entries) => {
         steps.push("writes");
         writes.push(entries.reduce((sum, { data }) => sum + (data?.length ?? 0), 0));
+        if (state.stalled !== undefined) await state.stalled;
         return true;
       },
       saveNow: () => {
@@ -242,6 +244,41 @@ test.each([
   for (let i = 0; i < 20 && !hasApplied(); i++) await settle();
   expect(hasApplied()).toBe(true);
   expect(writes.reduce((sum, size) => sum + size, 0)).toBeLessThanOrEqual(2 * writeBytesMax);
+});
+
+test.each([
+  ["during the transfer", 1400, 1800, [1, 50]],
+  ["during a transfer that fails", 1400, 3200, [1, 50]],
+  ["during its suspension", 2200, 2600, [1, 50]],
+  ["over two election timeouts earlier", 1200, 4000, [1, 50]],
+  ["a request timeout earlier", 1200, 8600, [1]],
+])("what a leader writes after a disk stall, of a proposal forwarded %s", async (_, sentMs, resumedMs, expected) => {
+  const { loop, turn, state, writes } = follower();
+  const receive = async (type: MessageType, fields = {}): Promise<void> => {
+    loop.step(createMessage({ type, from: 2n, to: 1n, term: 1, ...fields }));
+    for (let i = 0; i < 3; i++) {
+      turn();
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+  };
+  loop.campaign();
+  await receive(MessageType.preVoteResp);
+  await receive(MessageType.voteResp);
+  writes.length = 0;
+  let resume = none;
+  state.stalled = new Promise((resolve) => {
+    resume = resolve;
+  });
+  loop.propose(proposal(1));
+  const entries = [{ type: EntryType.normal, term: 0, index: 0, data: new Uint8Array(50) }];
+  // With ticks as late as these, the suspension begins before Raft gives up the transfer.
+  for (; state.nowMs < 10_000; state.nowMs += 200) {
+    loop.tick();
+    await receive(MessageType.heartbeatResp);
+    if (state.nowMs === sentMs) await receive(MessageType.prop, { term: 0, logTerm: 1, entries });
+    if (state.nowMs === resumedMs) resume();
+  }
+  expect([loop.isLeader, loop.term, writes]).toEqual([true, 1, expected]);
 });
 
 test("what comes in during a write becomes writes of limited size, and is acknowledged when all of them are done", async () => {

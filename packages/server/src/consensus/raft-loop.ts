@@ -61,6 +61,7 @@ export interface RaftLoopOptions {
   readonly logger: Logger;
   readonly events: RaftLoopEvents;
   readonly electionTimeoutMs: number;
+  readonly requestTimeoutMs: number;
   readonly pacing: PacingLimits;
   /** Encoded bytes of proposals in one message to raft. */
   readonly proposalBatchBytesMax: number;
@@ -182,7 +183,8 @@ export class RaftLoop {
   #step(message: Message): void {
     if (this.#stopped) return;
     const isRequest = message.type === MessageType.prop || message.type === MessageType.readIndex;
-    if (isRequest && this.isSuspended) return;
+    // Followers ask for a read index again, but send a proposal again only in a new term.
+    if (message.type === MessageType.readIndex && this.isSuspended) return;
     if (isRequest) this.#traffic.pacing.requested(message);
     if (message.type === MessageType.prop) {
       this.#proposals.receive(message);
