@@ -63,14 +63,19 @@ export async function measureApiServer(options: ApiServerOptions): Promise<reado
   }
 }
 
-/** One restart has too few updates for a 99th percentile, so it is taken of all together. */
+/**
+ * One restart has too few updates for a 99th percentile, so it is taken of all together. One stall of the machine can decide
+ * it, but not the median of the restarts' slowest updates.
+ */
 function figuresOf(restarts: readonly Restart[], pods: number): readonly Figure[] {
   const row = `3 members, ${pods.toLocaleString("en-US").replaceAll(",", " ")} pods`;
   const readyMs = median(restarts.map((each) => each.readyMs));
   const updateMs = p99(restarts.flatMap((each) => each.updatesMs));
+  const slowestMs = median(restarts.map((each) => Math.max(...each.updatesMs)));
   return [
     { name: `${row}: a restarted API server is ready`, unit: "ms", value: readyMs, target },
     { name: `${row}: updates meanwhile, p99`, unit: "ms", value: updateMs, target },
+    { name: `${row}: the slowest update of a restart, median`, unit: "ms", value: slowestMs },
   ];
 }
 
