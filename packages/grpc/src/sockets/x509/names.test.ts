@@ -1,6 +1,7 @@
+import { rootCertificates } from "node:tls";
 import { expect, test } from "vitest";
-import type { Certificate } from "./certificate.js";
-import { hostnameError } from "./names.js";
+import { type Certificate, parseCertificate } from "./certificate.js";
+import { commonNameOf, hostnameError } from "./names.js";
 
 test("host names and addresses are matched as Go matches them", () => {
   const dnsNames = ["a.example.com", "*.b.example", "*.svc", "*", "x*.c"];
@@ -16,4 +17,12 @@ test("host names and addresses are matched as Go matches them", () => {
   ];
   const bad = ["example.com", "y.z.b.example", "b.example", "localhost", "xy.c", "10.0.0.2", "", "a..b.example"];
   expect([...good, ...bad].filter((host) => hostnameError(certificate, host) === undefined)).toEqual(good);
+});
+
+test("a certificate whose key has an unknown algorithm has no common name", () => {
+  const rsaId = Buffer.from("2a864886f70d010101", "hex");
+  const named = rootCertificates.map(parseCertificate).find((one) => one.x509.raw.includes(rsaId) && commonNameOf(one));
+  const der = Buffer.from(named.x509.raw);
+  der[der.indexOf(rsaId) + rsaId.length - 1] = 99;
+  expect(commonNameOf(parseCertificate(der))).toBeUndefined();
 });

@@ -28,10 +28,20 @@ export function hostnameError(
   return error(`certificate is not valid for any names, but wanted to match ${host}`);
 }
 
-/** The last common name of the subject, as in Go. */
+/** The last common name of the subject, as in Go. A certificate with an unreadable key has none. */
 export function commonNameOf({ x509 }: Pick<Certificate, "x509">): string | undefined {
-  if (!commonNames.has(x509)) commonNames.set(x509, commonNameIn(x509.toLegacyObject()));
+  if (!commonNames.has(x509))
+    commonNames.set(x509, hasReadableKey(x509) ? commonNameIn(x509.toLegacyObject()) : undefined);
   return commonNames.get(x509);
+}
+
+/** Without one, `toLegacyObject` crashes the process on Node 24. */
+function hasReadableKey(x509: Certificate["x509"]): boolean {
+  try {
+    return x509.publicKey.type === "public";
+  } catch {
+    return false;
+  }
 }
 
 const commonNames = new WeakMap<Certificate["x509"], string | undefined>();
