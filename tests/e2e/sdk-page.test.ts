@@ -56,7 +56,7 @@ it("the examples of the SDK's page compile and run", async () => {
     writeFileSync(file, moduleOf(server.endpoint));
     expect(compile(file)).toBe("");
     const program = file.replace(/\.mts$/, ".mjs");
-    const { stdout } = await promisify(execFile)(process.execPath, [program, server.endpoint], {
+    const { stdout } = await promisify(execFile)(process.execPath, ["--test-reporter=tap", program, server.endpoint], {
       env: { ...process.env, NODE_OPTIONS: "" },
     });
     const printed = stdout
