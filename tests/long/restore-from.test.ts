@@ -72,6 +72,17 @@ test("an empty --wal-dir gets the restored member's log", async () => {
   expect(readdirSync(`${root}/log`).filter((name) => name.endsWith(".wal"))).toHaveLength(1);
 });
 
+test("files without a log stop the restore, but a lock file alone does not", async () => {
+  const { store, subject } = await lostMember();
+  const member = join(subject.dataDirectory, "member");
+  mkdirSync(member, { recursive: true });
+  for (const name of ["LOCK", "other"]) writeFileSync(join(member, name), "");
+  await expect(subject.start({ "restore-from": store })).rejects.toThrow("needs a member's complete data or none");
+  rmSync(join(member, "other"));
+  await subject.start({ "restore-from": store });
+  expect((await subject.client.kv.get("", { prefix: true })).kvs).toHaveLength(3);
+});
+
 test("a store that is empty, refuses or is damaged stops the start and leaves no member", async () => {
   const { root, store, subject } = await lostMember();
   const s3 = await MockS3.start();

@@ -102,3 +102,13 @@ test("writes that wait for unapplied ones cause no commit of a nearly empty buff
   expect(admitted(2)).toBe(1);
   expect(whenDurableForWriters).not.toHaveBeenCalled();
 });
+
+test("forwarded writes that have timed out are dropped, and later ones do not queue behind them", async () => {
+  const { forward, appended, state, queue } = member({ roomBytes: 4 * megabyte });
+  forward(5);
+  queue.tick(7000, 7000);
+  state.roomBytes = 2000 * megabyte;
+  forward(1, 5000);
+  forward(1, 40);
+  expect(await appended()).toEqual([megabyte, megabyte, 5000, 40]);
+});

@@ -225,3 +225,12 @@ test("a burst of large writes is a backlog before any of them is applied", () =>
   log.advance(1000);
   expect(log.queue.hasBacklog).toBe(false);
 });
+
+test("a stopped queue refuses the writes that wait, and makes no later one wait for apply", () => {
+  const log = new Log();
+  log.isBehind = true;
+  log.write("a", 100);
+  log.queue.stop();
+  expect(log.refusals).toEqual(["stopped"]);
+  expect(log.queue.admit("a", 100, 0)).toBeDefined();
+});
