@@ -20,20 +20,17 @@ test("a member that can read is not ready before its client ports serve", async 
   expect(await probe.linearizableRead()).toBeUndefined();
 });
 
-test.each(["waiting", "copying"])("a member whose repair is %s fails the check at once", async (repairState) => {
-  const probe = memberProbe({ ...paused(), quarantine: { refusesReads: true, repairState } });
+test("a quarantined member fails the check without waiting for its repair", async () => {
+  const probe = memberProbe({ ...paused(), quarantine: { holdsUpApply: true } });
   expect(await probe.linearizableRead()).toBe("etcdserver: corrupt cluster");
 });
 
 // Only the check for corruption fails then, which an operator can exclude.
-test.each([undefined, "unsupported", "no-healthy-peer"])(
-  "a quarantine with the repair %s passes",
-  async (repairState) => {
-    const quarantine = { refusesReads: true, repairState };
-    const probe = memberProbe({ ...paused(), quarantine, linearizableRead: (done) => done(undefined) });
-    expect(await probe.linearizableRead()).toBeUndefined();
-  },
-);
+test("a quarantined member that applies entries passes the check", async () => {
+  const quarantine = { refusesReads: true, holdsUpApply: false };
+  const probe = memberProbe({ ...paused(), quarantine, linearizableRead: (done) => done(undefined) });
+  expect(await probe.linearizableRead()).toBeUndefined();
+});
 
 test("a read that waits for apply fails the check at the request timeout", async () => {
   const member = paused();

@@ -33,9 +33,8 @@ export function memberProbe(member: Member, isServingClients: () => boolean = ()
       new Promise((resolve) => {
         if (member.learner.refusal !== undefined) return resolve(member.learner.refusal);
         if (member.learner.isCutOff) return resolve(textOf("noLeader"));
-        // A confirmed read waits for apply without a limit, and a repair pauses apply until its copy has arrived.
-        const { repairState } = member.quarantine;
-        if (repairState === "waiting" || repairState === "copying") return resolve(textOf("corrupt"));
+        // A confirmed read waits for apply without a limit.
+        if (member.quarantine.holdsUpApply) return resolve(textOf("corrupt"));
         const timer = member.clock.setTimer(member.requestTimeoutMs, () => resolve(textOf("timeout")));
         member.linearizableRead((refusal) => {
           timer.cancel();

@@ -94,3 +94,18 @@ test("the member's own finding outlasts the alarm, and ends when a snapshot repl
   expect(quarantine).toMatchObject({ isActive: false, finding: undefined, hasFailedChecksum: false });
   expect(world.asked).toEqual([]);
 });
+
+test("a repair and a halt hold up apply, but an alarm or damage that nobody can repair does not", () => {
+  const { world, quarantine } = setUp([1n, 2n, 3n]);
+  world.alarmed.push(1n);
+  quarantine.update();
+  expect(quarantine).toMatchObject({ refusesReads: true, holdsUpApply: false });
+  quarantine.damaged(damage);
+  const holding = ["waiting", "copying", "no-healthy-peer", "unsupported"].filter((state) => {
+    quarantine.repairState = state;
+    return quarantine.holdsUpApply;
+  });
+  expect(holding).toEqual(["waiting", "copying"]);
+  quarantine.halted(damage);
+  expect(quarantine.holdsUpApply).toBe(true);
+});

@@ -87,6 +87,11 @@ export class Quarantine {
     return this.#isActive && !this.#servesIntactRows;
   }
 
+  /** Whether apply has halted, or a repair pauses it until its copy has arrived. */
+  get holdsUpApply(): boolean {
+    return this.#isHalted || this.#repairState === "waiting" || this.#repairState === "copying";
+  }
+
   /** The member has started on a placeholder (bootstrap/placeholder.ts). */
   get isWithoutDatabase(): boolean {
     return this.#isWithoutDatabase;
