@@ -19,7 +19,7 @@ export const applyBugs: readonly Bug[] = [
     find: "this.#budget.fetches = options.fetches;",
     replace: "this.#backend.sealEntry(entry.index, entry.term); this.#budget.fetches = options.fetches;",
     replay: {
-      seed: 5,
+      seed: 7,
       overrides: {
         ...alone,
         faults: ["kill"],

@@ -72,7 +72,7 @@ export const leasesBugs: readonly Bug[] = [
     find: "if (!lessor.isExpired(id, judgedAtMs())) continue;",
     replace: "",
     replay: {
-      seed: 46,
+      seed: 88,
       overrides: {
         ...small,
         faults: ["disk-slow"],

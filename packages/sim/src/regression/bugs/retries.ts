@@ -80,7 +80,7 @@ export const retriesBugs: readonly Bug[] = [
     file: "server/src/consensus/applier.ts",
     find: "this.#options.keptRangeBudget = this.#ports.entryBegins?.(entry);",
     replace: "this.#ports.entryBegins?.(entry);",
-    replay: { seed: 1, overrides: retrying },
+    replay: { seed: 2, overrides: retrying },
   },
   {
     name: "refused-entry-hides-next",
