@@ -1,7 +1,7 @@
 /** The archive that an operator unpacks: the bundled programs, the native parts that they load, Node 24 and every licence. */
 
 import { execFileSync } from "node:child_process";
-import { chmodSync, cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, cpSync, mkdirSync, readdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { repository } from "../../harness/repository.js";
 import { packageDirectory } from "./binaries.js";
@@ -81,7 +81,8 @@ function fill(directory: string, system: string, node: NodeRuntime): void {
       cpSync(join(source, file), target);
     }
   }
-  for (const file of node.files) cpSync(file, join(library, basename(file)), { dereference: true });
+  // With `dereference`, Node 24 takes a link to a file for a directory.
+  for (const file of node.files) cpSync(realpathSync(file), join(library, basename(file)));
   chmodSync(join(library, "node"), 0o755);
   copy("deploy", join(directory, "deploy"));
   for (const file of ["LICENSE", "CHANGELOG.md", "SECURITY.md", "THREAT_MODEL.md", "docs"])

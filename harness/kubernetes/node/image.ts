@@ -5,7 +5,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { imagePath, writeImageArchive } from "../../packaging/image-archive.js";
 
@@ -47,11 +47,11 @@ function writeBase(root: string): void {
   writeFileSync(join(root, "etc/nsswitch.conf"), "hosts: files dns\n");
   for (const tool of baseTools) {
     const program = `/bin/${tool}`;
-    cpSync(program, join(root, "usr/bin", tool), { dereference: true });
+    cpSync(realpathSync(program), join(root, "usr/bin", tool));
     const libraries = output("ldd", program).match(/\/\S+/g) ?? [];
     const libc = libraries.find((library) => library.endsWith("/libc.so.6")) ?? assert.fail("the tools need glibc");
     for (const library of [...libraries, ...baseLibraries.map((name) => join(libc, "..", name))]) {
-      cpSync(library, join(root, library), { dereference: true });
+      cpSync(realpathSync(library), join(root, library));
     }
   }
 }
