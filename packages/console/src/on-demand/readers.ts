@@ -2,11 +2,15 @@
 
 import {
   type Destination,
+  type ImportError,
   type ImportFile,
   type ImportFormat,
+  problemText,
   type ReadImport,
   readImport as read,
 } from "@etcd-ts/ctl/internal/transfer";
+import type { Both } from "../words/both.js";
+import { problemWords } from "../words/import-problems.js";
 
 export { jsonErrorOffset } from "@etcd-ts/ctl/internal/transfer";
 
@@ -17,4 +21,8 @@ export function readImport(
 ): Promise<ReadImport> {
   // By this path the build knows the module as one that is loaded on demand.
   return read(file, format, destination, () => import("../on-demand/yaml.js"));
+}
+
+export function causeOf({ problem }: ImportError): Both<string> {
+  return { en: problemText(problem, problemWords.en), zh: problemText(problem, problemWords.zh) };
 }

@@ -10,7 +10,6 @@ import {
   type MissingLeasePolicy,
   type Planned,
   planImport,
-  problemText,
   type ReadImport,
   writeImport,
 } from "@etcd-ts/ctl/internal/transfer";
@@ -24,6 +23,7 @@ import { useConsole, useWords } from "../context.js";
 import { Dialog } from "../parts/dialog.js";
 import { Failure, Notice } from "../parts/notice.js";
 import { useAction } from "../parts/use-action.js";
+import type { Both } from "../words/both.js";
 import { ImportPlan } from "./import-plan.js";
 
 interface Choices {
@@ -37,6 +37,7 @@ interface Choices {
 type Preview =
   | { readonly kind: "none" | "reading" }
   | { readonly kind: "failed"; readonly error: unknown }
+  | { readonly kind: "refused"; readonly line: number | undefined; readonly cause: Both<string> }
   | { readonly kind: "plan"; readonly file: ReadImport; readonly planned: readonly Planned[] };
 
 export interface ImportDialogProps {
@@ -47,7 +48,8 @@ export interface ImportDialogProps {
 
 export function ImportDialog({ prefix, onClose }: ImportDialogProps): JSX.Element {
   const words = useWords();
-  const { api } = useConsole();
+  const { api, preferences } = useConsole();
+  const language = useCell(preferences.language);
   const [choices, setChoices] = useState<Choices>({ file: undefined, format: undefined, prefix: showKey(prefix) });
   const [policy, setPolicy] = useState<MissingLeasePolicy>("skip");
   const [progress, setProgress] = useState<{ readonly total: number; readonly done: number }>();
@@ -64,14 +66,10 @@ export function ImportDialog({ prefix, onClose }: ImportDialogProps): JSX.Elemen
     <Dialog title={words.importKeys} onClose={close} isWide={progress === undefined}>
       {progress === undefined && <Fields choices={choices} format={plan?.file.format} onChange={setChoices} />}
       {preview.kind === "reading" && <p class="quiet-text">{words.loading}</p>}
-      {preview.kind === "failed" &&
-        (isImportError(preview.error) ? (
-          <Notice kind="bad">
-            {words.importRefused(preview.error.line, problemText(preview.error.problem, words))}
-          </Notice>
-        ) : (
-          <Failure error={preview.error} retry={() => setChoices({ ...choices })} />
-        ))}
+      {preview.kind === "refused" && (
+        <Notice kind="bad">{words.importRefused(preview.line, preview.cause[language])}</Notice>
+      )}
+      {preview.kind === "failed" && <Failure error={preview.error} retry={() => setChoices({ ...choices })} />}
       {plan !== undefined && <ImportPlan {...plan} policy={policy} onPolicy={setPolicy} />}
       {progress !== undefined && action.isPending && (
         <progress max={progress.total} value={progress.done} aria-label={words.writing} />
@@ -115,11 +113,19 @@ function usePreview(choices: Choices): Preview {
       return { kind: "plan", file, planned: await planImport(api, file.entries, signal) };
     };
     void read()
+      .catch(refusalFor)
       .catch((error: unknown): Preview => ({ kind: "failed", error }))
       .then((preview) => signal.aborted || setLast({ choices, preview }));
     return () => controller.abort();
   }, [choices]);
   return last?.choices === choices ? last.preview : { kind: choices.file === undefined ? "none" : "reading" };
+}
+
+/** Rejects with any error that is not about the file. */
+async function refusalFor(error: unknown): Promise<Preview> {
+  if (!isImportError(error)) throw error;
+  const { causeOf } = await import("../on-demand/readers.js");
+  return { kind: "refused", line: error.line, cause: causeOf(error) };
 }
 
 interface FieldsProps {

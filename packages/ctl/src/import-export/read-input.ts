@@ -7,7 +7,13 @@ import { asFolder, type ByteText, encodeText } from "../transfer/bytes.js";
 import { decodeFile } from "../transfer/file-text.js";
 import { ImportError, type ImportProblem } from "../transfer/import-error.js";
 import { fileBytesMax } from "../transfer/import-formats.js";
-import { acceptedFormats, importWords, problemText, problemTextWithoutValues } from "../transfer/import-words.js";
+import {
+  acceptedFormats,
+  importCaveats,
+  importWords,
+  problemText,
+  problemTextWithoutValues,
+} from "../transfer/import-words.js";
 import type { Entry } from "../transfer/key-file.js";
 import { formatOfName, type ReadImport, readImport } from "../transfer/read-import.js";
 import type { ImportOptions } from "./import-options.js";
@@ -96,7 +102,7 @@ function warningsOf(
   { deletes }: ImportOptions,
 ): readonly string[] {
   const { format, entries, caveats = [], isPartial, jsonValueCount } = file;
-  const warnings = [...caveats].map(([caveat, names]) => `${importWords.importCaveats[caveat]} ${listed(names)}`);
+  const warnings = [...caveats].map(([caveat, names]) => `${importCaveats[caveat]} ${listed(names)}`);
   if (isPartial) warnings.push(partial);
   const [first] = entries;
   if (format !== "keys" && first !== undefined && repeatPrefix(entries, prefix)) {

@@ -6,7 +6,6 @@ import type { Caveat } from "./settings.js";
 type PlainProblem = Exclude<ImportProblem["kind"], FieldProblem | "yaml" | "syntax" | "duplicateKey">;
 
 export interface ImportWords {
-  readonly importCaveats: Readonly<Record<Caveat, string>>;
   readonly importProblems: Readonly<Record<PlainProblem, string>>;
   readonly importFieldProblems: Readonly<Record<FieldProblem, (field: string) => string>>;
   readonly importSyntax: (near: string) => string;
@@ -17,13 +16,14 @@ export interface ImportWords {
 export const acceptedFormats =
   "The accepted formats are JSON, YAML, .env, and the output of etcdctl export, etcdctl get --write-out=json and consul kv export.";
 
+export const importCaveats: Readonly<Record<Caveat, string>> = {
+  cutAtHash: "Outside quotes, # begins a comment. Put the value in quotes if the # belongs to it:",
+  escapedLineFeed: "In double quotes, \\n is a line break. Use single quotes if it belongs to a path:",
+  redefined: "The last value counts where a name is given several:",
+  consulFlags: "etcd has no place for Consul's flags, so these keys lose theirs:",
+};
+
 export const importWords: ImportWords = {
-  importCaveats: {
-    cutAtHash: "Outside quotes, # begins a comment. Put the value in quotes if the # belongs to it:",
-    escapedLineFeed: "In double quotes, \\n is a line break. Use single quotes if it belongs to a path:",
-    redefined: "The last value counts where a name is given several:",
-    consulFlags: "etcd has no place for Consul's flags, so these keys lose theirs:",
-  },
   importProblems: {
     encoding: "The file is not valid UTF-8 or UTF-16 text. If it is in GBK or Windows-1252, save it as UTF-8.",
     zeroByte: "The file contains a NUL character. Remove it, or save the file as UTF-8 if it is in UTF-32.",

@@ -29,7 +29,7 @@ export { withLineFeeds } from "./file-text.js";
 export { type FieldProblem, ImportError, isImportError } from "./import-error.js";
 export { fileBytesMax, type ImportFormat, importFormats } from "./import-formats.js";
 export { entriesToWrite, type MissingLeasePolicy, type Planned, planImport, writeImport } from "./import-keys.js";
-export { importWords, problemText } from "./import-words.js";
+export { type ImportWords, importCaveats, importWords, problemText } from "./import-words.js";
 export { jsonErrorOffset } from "./json-document.js";
 export { compactJson, jsonTokens } from "./json-tokens.js";
 export type { EntryLease } from "./key-file.js";
