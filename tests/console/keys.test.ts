@@ -224,3 +224,12 @@ test("who changed this? two revisions side by side, one restored, the tree as it
   await button(page, "Back to now").click();
   await row(page, "late").waitFor();
 });
+
+test("a file that cannot be imported is explained in Chinese too", async () => {
+  const page = await desk.open("", { locale: "zh-CN" });
+  await button(page, "导入").click();
+  await page
+    .getByLabel("键文件")
+    .setInputFiles({ name: ".env", mimeType: "text/plain", buffer: Buffer.from("A=1\nB\n") });
+  expect(await page.getByText("未导入任何内容").textContent()).toContain("第 2 行：应为 NAME=value");
+});
