@@ -30,8 +30,13 @@ function whyUnreachable(error: unknown, endpoints: readonly string[]): string | 
   const failure: ConnectionFailure | undefined = error.cause instanceof Error ? error.cause : undefined;
   if (failure !== undefined) return `transport: ${goText(failure, endpoints)}`;
   // There was a connection, which the server ended before it had spoken HTTP/2.
-  const alert = alertTexts[/ alert ([a-z ]*[a-z])/.exec(why)?.[1] ?? ""];
-  return `error reading server preface: ${alert === undefined ? "EOF" : `remote error: tls: ${alert}`}`;
+  return `error reading server preface: ${goAlertText(why) ?? "EOF"}`;
+}
+
+/** Go's words for the alert in an error of OpenSSL, if the alert is about the client's certificate. */
+export function goAlertText(message: string): string | undefined {
+  const alert = alertTexts[/ alert ([a-z ]*[a-z])/.exec(message)?.[1] ?? ""];
+  return alert === undefined ? undefined : `remote error: tls: ${alert}`;
 }
 
 /** What a server finds wrong with the client's certificate, as OpenSSL names it, and Go. */

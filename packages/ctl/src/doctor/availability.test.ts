@@ -88,6 +88,9 @@ test.each([
   ["tls: failed to verify certificate: x509: certificate signed by unknown authority", true],
   ["tlsv13 alert certificate required", true],
   ["tlsv1 alert unknown ca", true],
+  ["remote error: tls: expired certificate", true],
+  // TLS 1.2 has no other alert for a missing certificate.
+  ["remote error: tls: handshake failure", true],
   ["sslv3 alert certificate expired", true],
   // A quarantined member refuses gRPC in this way.
   ["tlsv1 alert no application protocol", false],

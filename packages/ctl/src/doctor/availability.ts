@@ -114,7 +114,7 @@ function noMember(survey: Survey, context: RemedyContext): CheckResult {
     const steps = waitingAdvice(survey).map((text) => ({ text, commands: [] }));
     return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, ...steps);
   }
-  if (given.some(({ error = "" }) => /x509: |alert (unknown ca|[a-z ]*certificate)/.test(error))) {
+  if (given.some(({ error = "" }) => /x509: |remote error: tls: |alert (unknown ca|[a-z ]*certificate)/.test(error))) {
     const text =
       "An endpoint accepts connections, but a certificate is refused. Check --cacert, --cert and --key, the names in --endpoints, and whether a certificate has expired (docs/incidents/connections.md).";
     return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, { text, commands: [] });

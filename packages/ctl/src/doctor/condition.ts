@@ -181,9 +181,9 @@ function checkBackup(
   }
   const lastMs = highest("etcd_ts_backup_last_success_timestamp_seconds") * 1000;
   if (lastMs === 0 && hasFailed) {
-    return [
-      result("backup", "warning", "On the members that respond, every backup since their start has failed.", step),
-    ];
+    const message =
+      "On the members that respond, every backup since their start has failed. The store may still have good backups from before that, or from other members.";
+    return [result("backup", "warning", message, step)];
   }
   // A follower knows only the backups that it took as the leader.
   if (writers.length === 0 && all.some(({ member }) => member.probe.view?.backup !== undefined)) {

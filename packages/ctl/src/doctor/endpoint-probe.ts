@@ -22,6 +22,7 @@ import { isEtcdError } from "@etcd-ts/client";
 import type { Connected } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { getResponse, getText } from "../member-http.js";
+import { goAlertText } from "../unreachable.js";
 
 /** Every part is absent when the address did not give it. */
 export interface EndpointProbe {
@@ -73,7 +74,8 @@ export async function probeEndpoint(endpoint: string, connected: Connected): Pro
   } catch (error) {
     const { code = "" } = error as NodeJS.ErrnoException;
     const timeout = `${noResponse} ${formatDuration(connected.timed.timeoutMs)}`;
-    http = { error: code === "ABORT_ERR" ? timeout : textOf(error).trim() || code };
+    const text = textOf(error).trim() || code;
+    http = { error: code === "ABORT_ERR" ? timeout : (goAlertText(text) ?? text) };
     if (unreachableCodes.includes(code)) return { endpoint, ...http };
   }
   if (http.isPeerPort === true) return { endpoint, ...http };
