@@ -23,7 +23,7 @@ export {
   type Rival,
   viewsIn,
 } from "./diagnosis/cluster-state.js";
-export { damageAdvice, salvageWords } from "./diagnosis/damage-advice.js";
+export { damageAdvice, repairFirst, salvageWords } from "./diagnosis/damage-advice.js";
 export { knownPeersIn, samples, viewIn } from "./diagnosis/exposed-view.js";
 export {
   type Finding,

@@ -58,3 +58,7 @@ test("a salvage is the last resort, and no message leads to one while a healthy 
   const states = Object.keys(damageAdvice).filter((state) => damageAdvice[state].message.includes("salvage"));
   expect(states).toEqual(["no-healthy-peer", "only-voter", "waiting", "unknown"]);
 });
+
+test("a member that may not have tried a repair is told to, before it is replaced or salvaged", () => {
+  expect(damageAdvice.unknown.message).toMatch(/^let the member run.*replace.*salvage/);
+});

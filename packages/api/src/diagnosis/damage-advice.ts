@@ -32,6 +32,10 @@ const accept = 'keep the data as they are ("etcdutl verify --accept-damage")';
 const askDoctor = 'leave it running, since it still votes, and follow the steps that "etcdctl doctor" prints';
 const replace = 'if the other members have a quorum, replace this member ("etcdctl member replace")';
 
+/** This precedes the other advice about a database whose member may not have tried a repair. A repair needs no quorum. */
+export const repairFirst: string =
+  "let the member run if it has peers, because it then fetches a copy of their database. If it cannot do that:";
+
 /** Doctor and the console show the `steps`. The `message` ends a log line or an error, and is empty where there is none. */
 export const damageAdvice: Readonly<Record<DamageState, { steps: readonly DamageStep[]; message: string }>> = {
   copying: { steps: ["repairCopying"], message: "" },
@@ -41,5 +45,5 @@ export const damageAdvice: Readonly<Record<DamageState, { steps: readonly Damage
   "only-voter": { steps: ["salvage"], message: `${accept}, or ${salvage}` },
   waiting: { steps: ["repairWaiting", "replace"], message: `${askDoctor} or, without a quorum, ${salvage}` },
   unsupported: { steps: ["replace"], message: `${askDoctor}; ${guide}` },
-  unknown: { steps: ["replace"], message: `${replace}; otherwise ${salvage}` },
+  unknown: { steps: ["replace"], message: `${repairFirst} ${replace}; otherwise ${salvage}` },
 };

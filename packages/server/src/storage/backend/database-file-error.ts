@@ -1,4 +1,5 @@
-import { withAdvice } from "../recovery-advice.js";
+import { repairFirst } from "@etcd-ts/api/internal";
+import { replaceOrRestore, withAdvice } from "../recovery-advice.js";
 
 /** The file of a database is missing or damaged, and was not opened. */
 export class DatabaseFileError extends Error {
@@ -10,7 +11,7 @@ export class DatabaseFileError extends Error {
   /** `state` completes the sentence "database file PATH ...". */
   constructor(path: string, state: string) {
     const finding = `database file ${path} ${state}`;
-    super(withAdvice(finding));
+    super(withAdvice(finding, `${repairFirst} ${replaceOrRestore}`));
     this.path = path;
     this.finding = finding;
   }
