@@ -36,6 +36,10 @@ it.each([
     `${untrusted} certificate signed by unknown authority`,
   ],
   [
+    { message: "error:0A000415:SSL routines:ssl3_read_bytes:sslv3 alert certificate expired:rec_layer_s3.c:918" },
+    "transport: authentication handshake failed: remote error: tls: expired certificate",
+  ],
+  [
     { code: "EAI_AGAIN", message: "lookup a.example on 10.0.0.1:53: i/o timeout" },
     "transport: Error while dialing: dial tcp: lookup a.example on 10.0.0.1:53: i/o timeout",
   ],

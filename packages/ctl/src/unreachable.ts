@@ -110,5 +110,7 @@ function goText(failure: ConnectionFailure, endpoints: readonly string[]): strin
   if (code === "ERR_SSL_WRONG_VERSION_NUMBER" || code === "ERR_SSL_PACKET_LENGTH_TOO_LONG") {
     return "authentication handshake failed: tls: first record does not look like a TLS handshake";
   }
-  return `Error while dialing: ${message}`;
+  // Before TLS 1.3, a client's certificate is refused during the handshake.
+  const alert = goAlertText(message);
+  return alert === undefined ? `Error while dialing: ${message}` : `authentication handshake failed: ${alert}`;
 }

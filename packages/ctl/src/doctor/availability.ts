@@ -116,7 +116,7 @@ function noMember(survey: Survey, context: RemedyContext): CheckResult {
   }
   if (given.some(({ error = "" }) => /x509: |remote error: tls: |alert (unknown ca|[a-z ]*certificate)/.test(error))) {
     const text =
-      "An endpoint accepts connections, but a certificate is refused. Check --cacert, --cert and --key, the names in --endpoints, and whether a certificate has expired (docs/incidents/connections.md).";
+      "An endpoint accepts connections, but the TLS handshake fails, which usually means that a certificate is refused. Check --cacert, --cert and --key, the names in --endpoints, and whether a certificate has expired (docs/incidents/connections.md).";
     return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, { text, commands: [] });
   }
   if (given.some(mayNeedTls)) {
