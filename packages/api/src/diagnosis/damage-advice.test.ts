@@ -60,5 +60,5 @@ test("a salvage is the last resort, and no message leads to one while a healthy 
 });
 
 test("a member that may not have tried a repair is told to, before it is replaced or salvaged", () => {
-  expect(damageAdvice.unknown.message).toMatch(/^let the member run.*replace.*salvage/);
+  expect(damageAdvice.unknown.message).toMatch(/^a member repairs itself.*rebuild.*replace.*salvage/);
 });

@@ -88,7 +88,7 @@ test("no state that LMDB commits is taken for damage, while the map grows and a 
 
 test("a missing file is an error where a database must exist, and none is created", async () => {
   await expect(openLmdbDatabase(`${root}/gone`, { mustExist: true })).rejects.toThrow(
-    `database file ${root}/gone/data.mdb is missing. No data was deleted. To recover: let the member run if it has peers`,
+    `database file ${root}/gone/data.mdb is missing. No data was deleted. To recover: a member repairs itself`,
   );
   expect(() => readFileSync(`${root}/gone/data.mdb`)).toThrow("ENOENT");
 });
