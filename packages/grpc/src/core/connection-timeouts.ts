@@ -27,6 +27,9 @@ export interface TimedConnection {
   reportLimit(limit: LimitName): void;
 }
 
+/** A channel's own timer has the same deadline as the wait for the server's preface. Either may fire first. */
+export const connectTimeoutReason = "connection timed out";
+
 /** The pause between two parts of a check of very many streams. */
 const nextPartMs = 50;
 
@@ -95,6 +98,7 @@ export class ConnectionTimeouts implements TimerEntry {
     this.#timers.schedule(this, nowMs + this.#intervalMs);
     if (!connection.greeted) {
       if (nowMs - this.#startedMs < prefaceTimeoutMs) return;
+      if (!this.#isServer) return connection.lost(connectTimeoutReason);
       connection.reportLimit("request-timeout");
       return connection.fail(ErrorCode.settingsTimeout, "no SETTINGS in time");
     }

@@ -169,9 +169,16 @@ describe("GrpcChannel", () => {
     const silent = await raw(() => undefined);
     const http1 = await raw((socket) => socket.write("HTTP/1.1 400 Bad Request\r\n\r\n"));
     const slow = new GrpcChannel({ target: { host: "127.0.0.1", port: silent }, connectTimeoutMs: 100 });
-    await expect(slow.connect()).rejects.toThrow(/timed out|in time/);
+    await expect(slow.connect()).rejects.toThrow("connection timed out");
     const wrong = new GrpcChannel({ target: { host: "127.0.0.1", port: http1 } });
     await expect(wrong.connect()).rejects.toThrow(/ERROR/);
+  });
+
+  it("gives the same reason for a timeout if the event loop was held up past the deadline", async () => {
+    const port = await raw(() => undefined);
+    const connecting = new GrpcChannel({ target: { host: "127.0.0.1", port }, connectTimeoutMs: 40 }).connect();
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 60);
+    await expect(connecting).rejects.toThrow("connection timed out");
   });
 
   it("tells calls that the server has not looked at from those it may have", async () => {

@@ -4,6 +4,7 @@ import type { TLSSocket } from "node:tls";
 import { StatusCode } from "../call.js";
 import type { CallOpener, ClientCall, ClientCallOptions, ClientReceiver } from "../client-call.js";
 import { ClientConnection } from "../core/client-connection.js";
+import { connectTimeoutReason } from "../core/connection-timeouts.js";
 import { GrpcClientCall } from "../core/grpc-client-call.js";
 import { type ConnectionLimits, clientLimits } from "../core/limits.js";
 import { type DialTls, dial } from "./dial.js";
@@ -134,7 +135,7 @@ export class GrpcChannel implements CallOpener {
     this.#socket = socket;
     if (background) socket.unref();
     const timeoutMs = this.#options.connectTimeoutMs ?? 20_000;
-    this.#connectTimeout = setLongTimeout(() => this.#fail("connection timed out"), timeoutMs, { background });
+    this.#connectTimeout = setLongTimeout(() => this.#fail(connectTimeoutReason), timeoutMs, { background });
     // The driver reports errors itself once it has the socket.
     const onEarlyError = (error: Error): void => {
       this.#socketError = error;
