@@ -2,12 +2,25 @@
 
 import { bucketUrl } from "./bucket.js";
 import { deadlines } from "./guarantees.js";
+import { ageKey } from "./node-host.js";
 import type { Site } from "./site.js";
 
 export async function setCurrentHistory(site: Site, history: string): Promise<void> {
   site.note(`making history ${history} current`);
   await site.tool().etcdctl(["backup", "set-current", bucketUrl, history]);
   site.backups.overlaps.settle();
+}
+
+/** A cluster that was restored from a snapshot writes nothing to the old cluster's store until the operator has done this. */
+export async function beginHistory(site: Site): Promise<void> {
+  site.bucket.fault = undefined;
+  await site.until(deadlines.wholeMs, () => site.unsettled() === undefined);
+  const tool = site.tool();
+  site.backups.noteManualBackup(tool.env);
+  await tool.etcdctl([
+    ...[`--endpoints=${site.members[0]?.clientUrl}`, "backup", bucketUrl, "--new-history"],
+    ...(site.has("encryption") ? [`--recipient=${ageKey.recipient}`] : []),
+  ]);
 }
 
 export function removeRestoreChoice({ flags, backups }: Site): void {

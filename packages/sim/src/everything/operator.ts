@@ -12,6 +12,7 @@ import { canaryKey, canaryValue } from "./canary.js";
 import { deadlines } from "./guarantees.js";
 import type { MemberProcess } from "./member-process.js";
 import { ageKey } from "./node-host.js";
+import { recoverFromReplica } from "./replica-recovery.js";
 import type { Site } from "./site.js";
 
 /** The output of `--write-out=json`. */
@@ -175,6 +176,8 @@ export class Operator {
       nodes.find(({ name, memberId }) => new RegExp(`\\b(${name}|${memberId?.toString(16)})\\b`).test(where));
     const survivor = named(site.present, /start a new cluster from (\S+)/.exec(text)?.[1] ?? "");
     if (survivor !== undefined) return () => this.#force(survivor);
+    const replica = named(site.replicas.nodes, /from a snapshot of (\S+)/.exec(text)?.[1] ?? "");
+    if (replica !== undefined) return () => recoverFromReplica(site, replica).then(() => "wait");
     const restores =
       /restore a backup/i.test(text) || commands.some((each) => each.startsWith("etcdutl snapshot restore"));
     if (restores && site.situation.hasBackup) return () => this.restore(this.#random).then(() => "wait");

@@ -21,7 +21,7 @@ import type { Situation } from "./guarantees.js";
 import type { Loader } from "./loader.js";
 import { MemberProcess } from "./member-process.js";
 import { ageKey } from "./node-host.js";
-import { Timeline, type TimelineStart } from "./timeline.js";
+import { type Moment, Timeline, type TimelineStart } from "./timeline.js";
 import { Tool } from "./workstation.js";
 
 export interface SitePorts {
@@ -52,6 +52,8 @@ export class Site {
   readonly earlierReleases: Set<Node> = new Set();
   /** How the next cluster begins; undefined while one exists. */
   expected: "founding" | "forced start" | undefined = "founding";
+  /** The state of the snapshot from which the operator has made the founders' data directories. */
+  restoredSnapshot: Moment | undefined;
   /** While set, an outsider may serve clients: it cannot know better. */
   toleratesOutsider = false;
   /** While set, members may refuse to start, or stop because of damage. */
@@ -194,16 +196,21 @@ export class Site {
 
   /** All volumes are lost. Empty machines take the founders' places. */
   loseCluster(random: SimRandom): void {
+    for (const node of this.replaceMachines())
+      this.world.schedule(100 + random.exponential(500), () => this.cluster.boot(node));
+  }
+
+  /** Switches all machines off. Returns empty ones with the founders' names, which have not been started. */
+  replaceMachines(): readonly Node[] {
     this.switchAllOff();
     const [{ initialCluster = "" } = {}] = this.cluster.nodes;
-    for (const name of founderNames(this.options)) {
-      const node = this.cluster.addNode(name, false, initialCluster);
-      node.clusterSize = this.options.members;
-      this.world.schedule(100 + random.exponential(500), () => this.cluster.boot(node));
-    }
+    const nodes = founderNames(this.options).map((name) => this.cluster.addNode(name, false, initialCluster));
+    for (const node of nodes) node.clusterSize = this.options.members;
+    this.restoredSnapshot = undefined;
     this.expected = "founding";
     this.autoOperator = this.#newAutoOperator();
     this.canary.reset();
+    return nodes;
   }
 
   /** Cuts all links to and from a machine, until the network is healed. */
@@ -306,8 +313,7 @@ export class Site {
   #founding(node: Node, { member }: EnteredMember): Omit<TimelineStart, "clusterId"> {
     const firstEntries = founderCount(this.options);
     const revision = this.#restored.get(node);
-    if (revision === undefined) return { firstEntries };
-    const from = this.backups.checkRestored(member, revision);
+    const from = revision === undefined ? this.restoredSnapshot : this.backups.checkRestored(member, revision);
     return from === undefined ? { firstEntries } : { firstEntries, from, bumpedTo: member.mvcc.currentRevision() };
   }
 

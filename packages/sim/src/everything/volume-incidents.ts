@@ -174,6 +174,13 @@ export const volumeIncidents: Readonly<Record<Kind, Incident>> = {
     const founders = site.members.filter((node) => site.autoOperator?.isFounder(node));
     if (founders.length === 0) return;
     const survivor = random.pick(founders);
+    const lags = site.replicas.nodes.length > 0 && random.chance(0.5);
+    if (lags) {
+      site.note(`${survivor.name} falls behind the replicas`);
+      site.isolate(survivor);
+      await site.sleep(site.options.electionMs / 2);
+      site.cluster.fabric.heal();
+    }
     site.note(`only ${survivor.name} keeps its volume`);
     for (const node of site.members) if (node !== survivor) site.autoOperator?.replace(node, random.exponential(1000));
     await operator.makeWhole({ mayHelp: true, patienceMs: 5000 });

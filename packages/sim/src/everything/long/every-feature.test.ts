@@ -1,4 +1,4 @@
-/** A run of `npm run sim -- --everything` with all features at once. */
+/** Runs of `npm run sim -- --everything` with many features at once. */
 
 import { expect, test } from "vitest";
 import { drawOptions, type Overrides } from "../../options.js";
@@ -15,4 +15,13 @@ test("a cluster with every feature keeps its promises through power losses and a
 
   expect(counts!.clusters).toBeGreaterThan(1);
   expect(Math.min(counts!.grants, counts!.restores)).toBeGreaterThan(3);
+});
+
+test("a cluster that is restored from its replica has the replica's writes, and is backed up again", async () => {
+  const overrides: Overrides = { everything: true, incidents: ["lose-quorum"], replicas: 1, members: 3, seconds: 15 };
+  const { violation, counts, revision } = await simulate(drawOptions(17, overrides));
+  expect(violation).toBeUndefined();
+  expect(counts).toMatchObject({ clusters: 2, remedies: 1 });
+  expect(counts!.restores).toBeGreaterThan(0);
+  expect(revision).toBeGreaterThan(1e9);
 });

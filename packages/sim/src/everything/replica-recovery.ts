@@ -1,0 +1,43 @@
+/** What the operator does when the quorum is lost, and doctor finds that a replica has the most writes. */
+
+import { DatabaseImage, type Member, restoreSnapshot } from "@etcd-ts/server/internal";
+import type { Node } from "../cluster.js";
+import { founderCount } from "../join-setup.js";
+import { beginHistory } from "./backup-operator.js";
+import type { Site } from "./site.js";
+
+const file = "/replica.db";
+const bumpRevision = 1_000_000_000;
+
+/** Founds a new cluster from a snapshot of the replica. That cluster must have all that the replica had applied. */
+export async function recoverFromReplica(site: Site, { member }: Node): Promise<void> {
+  const { timeline, timelines, cluster } = site;
+  if (member === undefined || timeline === undefined) return;
+  const index = member.appliedIndex + timeline.indexOffset;
+  const snapshot = await snapshotOf(member);
+  const nodes = site.replaceMachines();
+  const founders = nodes.slice(0, founderCount(site.options));
+  site.restoredSnapshot = { timeline, index };
+  for (const node of founders) {
+    const { env, process } = site.tool(node);
+    node.machine.disk.put(file, snapshot);
+    await restoreSnapshot(env, {
+      ...{ file, skipHashCheck: true, bumpRevision, markCompacted: true },
+      ...{ name: node.name, advertisedPeerUrls: [node.peerUrl], dataDir: `/${node.name}`, walDir: undefined },
+      initialCluster: founders.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(","),
+      initialClusterToken: `restored-${timelines.length}`,
+    });
+    process.kill();
+  }
+  for (const node of nodes) cluster.boot(node);
+  if (site.has("backup")) await beginHistory(site);
+}
+
+/** Reads the database directly, because no password can be checked without a quorum. */
+async function snapshotOf({ backend, clock, appliedIndex }: Member): Promise<Uint8Array> {
+  const image = await DatabaseImage.open(clock, await backend.pinDurable(appliedIndex), new AbortController().signal);
+  const pieces: Uint8Array[] = [];
+  for await (const piece of image.pieces()) pieces.push(piece);
+  image.close();
+  return Buffer.concat(pieces);
+}
