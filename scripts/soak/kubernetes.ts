@@ -8,8 +8,8 @@
  */
 
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { MockS3 } from "../../harness/backups/mock-s3.js";
@@ -67,7 +67,16 @@ async function writeEarlierArchive(): Promise<void> {
   buildRelease(release110);
   const script = pathToFileURL(join(releaseDirectory(release110), "build/scripts/release/archive.js"));
   const earlier = (await import(script.href)) as { writeArchive: typeof writeArchive };
-  earlier.writeArchive(output, system, condaNode(architecture));
+  // That script copies with the option `dereference`, with which Node 24 refuses a link to a file. So it gets no links.
+  const { files, licenses } = condaNode(architecture);
+  const directory = mkdtempSync(join(output, "node-"));
+  const copyOf = (file: string): string => join(directory, basename(file));
+  try {
+    for (const file of files) copyFileSync(file, copyOf(file));
+    earlier.writeArchive(output, system, { files: files.map(copyOf), licenses });
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
 }
 
 async function runOnNode(chosen: readonly string[], jobs: number, archive: string): Promise<SoakResult> {
