@@ -34,7 +34,8 @@ const replace = 'if the other members have a quorum, replace this member ("etcdc
 
 /** This precedes the other advice about a database whose member may not have tried a repair. A repair needs no quorum. */
 export const repairFirst: string =
-  "a member repairs itself while it and one healthy peer are running. A member without peers may be able to rebuild " +
+  "a member repairs itself while it and one healthy peer are running, if its log is intact. " +
+  "A member without peers may be able to rebuild " +
   "its database from its log (docs/incidents/start.md#rebuild-the-database-from-the-wal). In other cases:";
 
 /** Doctor and the console show the `steps`. The `message` ends a log line or an error, and is empty where there is none. */
