@@ -57,6 +57,20 @@ test("a dispute is one finding, whose steps stand for those of its alarm", () =>
   expect(steps.flatMap(({ commands }) => commands).join("\n")).toMatch(/hashkv.*\nmv .*lmdb-.*\n.*alarm disarm$/);
 });
 
+test("in a dispute the hashes of replicas are compared too", () => {
+  const state = stateOf([
+    up("1", "234", { isDisputed: true }),
+    up("2", "134"),
+    { ...up("3", "124", { replica: { lagSeconds: 0 } }), isLearner: true },
+    { ...up("4", "123"), isLearner: true },
+  ]);
+  const [finding] = findingsIn(state, undefined);
+  const [step] = remedyFor(finding!, { state, words: diagnosisWords, revision: 0, isAuthEnabled: false });
+  expect(step!.commands).toEqual([
+    "etcdctl --endpoints=http://c1,http://c2,http://c3 endpoint hashkv --write-out=table",
+  ]);
+});
+
 const kinds = (state: ClusterState, sizeBytes = 10) =>
   findingsIn(state, { sizeBytes, quotaBytes: 100 })
     .map(({ kind }) => kind)

@@ -8,7 +8,7 @@ import { formatId } from "./format.js";
 import { lacksJoin, leaderCandidate, leaderWithoutJoin } from "./identity.js";
 import { quorumSteps } from "./recovery.js";
 import { shellWord } from "./shell.js";
-import { checks, curl, etcdctl, memberUrl, type RemedyContext, type Step, variable } from "./steps.js";
+import { checks, curl, etcdctl, etcdctlFor, memberUrl, type RemedyContext, type Step, variable } from "./steps.js";
 import { hasAutoMembership, isUp } from "./topology.js";
 import type { DiagnosisWords } from "./words.js";
 
@@ -157,10 +157,12 @@ function disputeSteps(context: RemedyContext): readonly Step[] {
   const { state, words } = context;
   const { steps } = words;
   const missing = state.members.filter((member) => !isUp(state, member));
+  // A replica may be the only member that still has the right version. Other learners refuse the call.
+  const compared = state.members.filter(({ isLearner, probe }) => !isLearner || probe.view?.replica !== undefined);
   const moveAside = `mv ${variable("DATA_DIR")}/member/lmdb-* "$(mktemp -d ${variable("DATA_DIR")}/wrong.XXXXXX)"`;
   return [
     ...(missing.length === 0 ? [] : [{ text: steps.startMissingVoters, commands: checks(context, missing) }]),
-    { text: steps.chooseVersion, commands: [etcdctl(context, "endpoint hashkv --write-out=table")] },
+    { text: steps.chooseVersion, commands: [etcdctlFor(context, compared, "endpoint hashkv --write-out=table")] },
     { text: steps.discardVersion, commands: [moveAside] },
     { text: steps.disarm, commands: [etcdctl(context, "alarm disarm")] },
   ];

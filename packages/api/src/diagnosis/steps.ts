@@ -45,8 +45,14 @@ export function curl(program: string, [url]: readonly string[]): readonly string
 
 /** A command for the voters that respond, other than `except`. */
 export function etcdctl(context: RemedyContext, command: string, except?: ReportedMember): string {
-  const urls = context.state.members
-    .filter((member) => member !== except && member.probe.kind === "responded" && !member.isLearner)
+  const voters = context.state.members.filter((member) => member !== except && !member.isLearner);
+  return etcdctlFor(context, voters, command);
+}
+
+/** A command for those of `members` that respond. */
+export function etcdctlFor(context: RemedyContext, members: readonly ReportedMember[], command: string): string {
+  const urls = members
+    .filter(({ probe }) => probe.kind === "responded")
     .flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
   const endpoints = urls.length === 0 ? variable("ENDPOINTS") : shellWord(urls.join(","));
   return `${etcdctlAt(context, endpoints)} ${command}`;

@@ -39,7 +39,11 @@ export class Canary {
 
   /** The members that hold the wrong value, as an operator finds by comparing the keys. */
   get wrong(): readonly Node[] {
-    return this.#site.members.filter((node) => (this.#served.get(node) ?? canaryValue) !== canaryValue);
+    return this.#site.members.filter((node) => this.isWrong(node));
+  }
+
+  isWrong(node: Node): boolean {
+    return (this.#served.get(node) ?? canaryValue) !== canaryValue;
   }
 
   reset(): void {

@@ -181,10 +181,12 @@ export class Operator {
     const restores =
       /restore a backup/i.test(text) || commands.some((each) => each.startsWith("etcdutl snapshot restore"));
     if (restores && site.situation.hasBackup) return () => this.restore(this.#random).then(() => "wait");
-    if (/a snapshot has replaced the other version/.test(text) && site.canary.wrong.length === site.members.length)
+    const isWrong = (node: Node): boolean => site.canary.isWrong(node);
+    const askedReplicas = site.replicas.nodes.filter(({ clientUrl }) => commands.join().includes(clientUrl));
+    if (/a snapshot has replaced the other version/.test(text) && [...site.members, ...askedReplicas].every(isWrong))
       return () => this.#rewrite();
     if (/move the database away/.test(text) && site.canary.wrong.length > 0)
-      return () => this.#discard(site.canary.wrong);
+      return () => this.#discard(site.endpoints.filter(isWrong));
     const former = named(site.present, formerMember.exec(text)?.[1] ?? "");
     if (former !== undefined) return () => this.#empty([former]);
     const outsiders = site.processes.filter(({ isOutsider }) => isOutsider).map(({ node }) => node);
