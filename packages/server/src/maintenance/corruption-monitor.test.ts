@@ -313,6 +313,19 @@ describe("the state of the data", () => {
     expect({ state: data.state, isDisputed: data.isDisputed }).toEqual({ state: "confirmed", isDisputed: false });
   });
 
+  test("a dispute ends soon after a repair during which no check could be made", async () => {
+    setCluster("8", 10);
+    await monitor.checkInitially();
+    monitor.start();
+    await runTimers(300);
+    setCluster("-", 10);
+    await runTimers(4);
+    expect(data.isDisputed).toBe(true);
+    setCluster("7", 10);
+    await runTimers(4);
+    expect({ state: data.state, isDisputed: data.isDisputed }).toEqual({ state: "confirmed", isDisputed: false });
+  });
+
   test("the leader does not outvote a member with a copy of its own unconfirmed data", async () => {
     await data.copyingTo(2n);
     setCluster("78", 10);

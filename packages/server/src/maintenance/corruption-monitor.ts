@@ -237,6 +237,8 @@ export class CorruptionMonitor {
       if (this.#alarm === "due" && this.#member.leader !== 0n) this.#raiseForDispute();
       const reachable = this.#peers().filter((id) => connections.isActive(id));
       const situation = `${this.#data.replacements} ${this.#peers()} ${reachable}`;
+      // A member may leave and return before a check can be made, as when there is no quorum without it.
+      if (situation !== last.situation) last.situation = "";
       const repeats = situation === last.situation ? last.repeats + 1 : 0;
       if (clock.now() < Math.max(last.earliestMs, repeats === 0 ? 0 : last.dueMs)) continue;
       const tookMs = await this.#checkAgain(reachable).catch((error: unknown) => {
