@@ -5,7 +5,7 @@
  */
 
 import { deepStrictEqual, ok } from "node:assert";
-import type { WatchCreateRequestInit } from "@etcd-ts/api/etcdserverpb";
+import type { WatchCreateRequestInit, WatchResponse } from "@etcd-ts/api/etcdserverpb";
 import type { KeyValue } from "@etcd-ts/api/mvccpb";
 import { EtcdClient, op, toBytes, toText } from "@etcd-ts/client";
 import { commands, type Kind } from "../cluster/cluster.js";
@@ -69,6 +69,7 @@ export async function compareRandomWatchers(
   const pairs = Array.from({ length: 4 }, () => [new RawWatch(member.endpoint), new RawWatch(proxy)] as const);
   const others = Array.from({ length: 3 }, () => new RawWatch(proxy));
   let revision = (await client.kv.put("filler", "")).header.revision;
+  let { compactRevision } = await client.maintenance.hashKv();
 
   const request = (): WatchCreateRequestInit => randomRequest(draw, revision);
   const write = async (): Promise<void> => {
@@ -78,12 +79,7 @@ export async function compareRandomWatchers(
     revision = (await client.kv.txn({ success })).header.revision;
   };
   const create = async (pair: readonly RawWatch[], requests: readonly WatchCreateRequestInit[]): Promise<void> => {
-    for (const stream of pair) {
-      const count = (): number => stream.responses.filter(({ created }) => created).length;
-      const expected = count() + requests.length;
-      for (const each of requests) stream.create(each);
-      await stream.when(() => count() === expected);
-    }
+    for (const stream of pair) await createWatches(stream, requests, compactRevision);
   };
   const disturb = (): void => {
     const index = below(others.length);
@@ -112,13 +108,15 @@ export async function compareRandomWatchers(
       // Until every watch has started.
       for (let i = 0; i < 3; i++) revision = (await client.kv.put("filler", "")).header.revision;
       for (const [index, [direct, proxied]] of pairs.entries()) {
-        // Go etcd reports no progress while it keeps a compacted watch, which clients cancel.
-        await Promise.all([direct, proxied].map((stream) => reachCancellingCompacted(stream, revision)));
+        await Promise.all([direct, proxied].map((stream) => stream.reach(revision)));
         deepStrictEqual(transcriptOf(proxied), transcriptOf(direct), `seed ${seed}, round ${round}, client ${index}`);
         ok(proxied.progress.length <= proxied.progressRequests, "progress is reported only on request");
       }
       for (let i = 0; i < 4; i++) disturb();
-      if (draw() < 0.5) await client.kv.compact(revision - below(3));
+      if (draw() < 0.5) {
+        compactRevision = revision - below(3);
+        await client.kv.compact(compactRevision);
+      }
       const [pair, watchId] = [pick(pairs), BigInt(below(round + 2))];
       for (const stream of pair) stream.cancel(watchId);
       // The refusal of this duplicate shows that the cancellation was handled, which the next writes could overtake.
@@ -130,13 +128,28 @@ export async function compareRandomWatchers(
   }
 }
 
-async function reachCancellingCompacted(stream: RawWatch, revision: number): Promise<void> {
-  const cancel = (): void => {
-    const last = new Map(stream.responses.map((response) => [response.watchId, response]));
-    for (const { watchId, compactRevision } of last.values()) if (compactRevision !== 0) stream.cancel(watchId);
-  };
-  const timer = setInterval(cancel, 20);
-  await stream.reach(revision).finally(() => clearInterval(timer));
+/**
+ * Sends the requests together, and cancels the watches that start before the compaction, as clients do. Until then Go etcd
+ * keeps such a watch's id and reports no progress, whereas the proxy frees the id as soon as it learns of the compaction.
+ */
+async function createWatches(
+  stream: RawWatch,
+  requests: readonly WatchCreateRequestInit[],
+  compactRevision: number,
+): Promise<void> {
+  const isCompacted = requests.map(({ startRevision = 0 }) => startRevision > 0 && startRevision < compactRevision);
+  const start = stream.responses.length;
+  const responses = (): WatchResponse[] => stream.responses.slice(start);
+  const replies = (): WatchResponse[] => responses().filter(({ created }) => created);
+  for (const [index, request] of requests.entries()) {
+    // A chosen id could be the one that a compacted watch has just got.
+    stream.create(isCompacted.slice(0, index).includes(true) ? { ...request, watchId: 0n } : request);
+  }
+  await stream.when(() => replies().length === requests.length);
+  for (const { watchId } of replies().filter(({ canceled }, index) => !canceled && isCompacted[index])) {
+    await stream.when(() => responses().some((each) => each.watchId === watchId && each.compactRevision !== 0));
+    stream.cancel(watchId);
+  }
 }
 
 /** What does not depend on timing: the replies to creates in order, and all else by watch. */
