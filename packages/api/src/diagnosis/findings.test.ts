@@ -55,6 +55,9 @@ test("a dispute is one finding, whose steps stand for those of its alarm", () =>
   ]);
   const steps = remedyFor(findings[0]!, { state, words: diagnosisWords, revision: 0, isAuthEnabled: false });
   expect(steps.flatMap(({ commands }) => commands).join("\n")).toMatch(/hashkv.*\nmv .*lmdb-.*\n.*alarm disarm$/);
+  expect(steps.map(({ text }) => text).join("\n")).toMatch(
+    /Do not remove or replace a voter.*Go etcd.*\n.*move the database away.*\n.*"repaired the database"/,
+  );
 });
 
 test("in a dispute the hashes of replicas are compared too", () => {

@@ -163,8 +163,9 @@ function disputeSteps(context: RemedyContext): readonly Step[] {
   return [
     ...(missing.length === 0 ? [] : [{ text: steps.startMissingVoters, commands: checks(context, missing) }]),
     { text: steps.chooseVersion, commands: [etcdctlFor(context, compared, "endpoint hashkv --write-out=table")] },
+    { text: steps.keepVoters, commands: [] },
     { text: steps.discardVersion, commands: [moveAside] },
-    { text: steps.disarm, commands: [etcdctl(context, "alarm disarm")] },
+    { text: steps.disarmAfterCopy, commands: [etcdctl(context, "alarm disarm")] },
   ];
 }
 

@@ -163,11 +163,14 @@ export const diagnosisWords = {
       "The only voter may repair itself from a healthy learner, so start any that is down. Go etcd sends no copy: stop such a learner, and start this release on its data directory. Go on only if the voter is still damaged then.",
     compareHashes: "Compare the members' hashes:",
     startMissingVoters:
-      "Start the members that are down, with their data. If that gives a version a majority, the others repair themselves. To check them:",
+      "Start the members that are down, with their data. If that gives a version a majority, the others repair themselves. This finding can outlast a repair until every member has responded or is removed. To check them:",
     chooseVersion:
-      "If no version has a majority, compare the hashes, and then the keys, and decide which version is right. If the hashes are equal, a snapshot has replaced the other version, which is in member/lmdb-N.kept of the member that reports it. Compare its keys (docs/incidents/damaged-data.md), disarm the alarm, write the wrong keys again, remove that directory, and restart that member.",
+      "If no version has a majority, compare the hashes, and then the keys, and decide which version is right. If all members respond with equal hashes, a snapshot has replaced the other version, which is in member/lmdb-N.kept of the member that reports it. Compare its keys (docs/incidents/damaged-data.md), disarm the alarm, write the wrong keys again, remove that directory, and restart that member.",
+    keepVoters:
+      "Do not remove or replace a voter while the hashes differ, because the remaining voters could then outvote the right version. If a member runs Go etcd or etcd-ts 0.1.0, stop it and start this release on its data directory before the next step.",
+    disarmAfterCopy: 'Wait until each of them logs "repaired the database". Then disarm the alarm, if there is one:',
     discardVersion:
-      "If the hashes differ, stop all members that have a wrong version. On each, set DATA_DIR and move the database away, but not the log. Only then start them: they copy the right version. Members of Go etcd or an earlier release must be replaced instead.",
+      "If the hashes differ, stop all members that have a wrong version. On each, set DATA_DIR and move the database away, but not the log. Only then start them: they copy the right version.",
     replaceCorrupt: `If the alarm stays, replace the member whose hash differs, and start it with an empty data directory. ${moveLog}`,
     restart:
       "Check its process and network. If it is restarted with its data directory, it catches up by itself. To check it:",
