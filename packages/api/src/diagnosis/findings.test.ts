@@ -60,6 +60,15 @@ test("a dispute is one finding, whose steps stand for those of its alarm", () =>
   );
 });
 
+test.each([true, false])("a recovery without a quorum warns that it chooses a version: disputed %s", (isDisputed) => {
+  const replica = { ...up("3", "1", { leader: "0", isDisputed }), isLearner: true };
+  const state = stateOf([up("1", "3", { leader: "0" }), down("2"), replica]);
+  const [finding] = findingsIn(state, undefined);
+  const steps = remedyFor(finding!, { state, words: diagnosisWords, revision: 0, isAuthEnabled: false });
+  expect(steps.findIndex(({ text }) => text.includes("may be the wrong one"))).toBe(isDisputed ? 1 : -1);
+  expect(steps[isDisputed ? 2 : 1]!.commands.at(-1)).toContain("--force-new-cluster");
+});
+
 test("in a dispute the hashes of replicas are compared too", () => {
   const state = stateOf([
     up("1", "234", { isDisputed: true }),

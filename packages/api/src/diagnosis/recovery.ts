@@ -16,7 +16,12 @@ const snapshot = "replica.db";
 export function quorumSteps(context: RemedyContext, needed: number): readonly Step[] {
   const { state, words } = context;
   const down = state.members.filter((member) => !member.isLearner && !isUp(state, member));
-  return [{ text: restartAdvice(words, down, needed), commands: checks(context, down) }, ...recoverySteps(context)];
+  const isDisputed = state.members.some(({ probe }) => probe.view?.isDisputed === true);
+  return [
+    { text: restartAdvice(words, down, needed), commands: checks(context, down) },
+    ...(isDisputed ? [{ text: words.steps.compareBeforeRecovery, commands: [] }] : []),
+    ...recoverySteps(context),
+  ];
 }
 
 function recoverySteps(context: RemedyContext): readonly Step[] {

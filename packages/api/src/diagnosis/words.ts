@@ -158,7 +158,7 @@ export const diagnosisWords = {
       "Put the private key of a --backup-recipient into the --restore-identity-file, or remove that flag.",
     salvage: `No other voter can supply the data, so ${salvageWords.save}. Then ${salvageWords.restore} (docs/operations/salvage.md). If the members have a --wal-dir, give it to both commands, and move the old log aside between them.`,
     disarmRepaired:
-      'If the member has since logged "repaired the database", or you have run "etcdutl verify --accept-damage", disarm the CORRUPT alarm and skip the other steps. After --accept-damage, write the keys that it listed again.',
+      'If the member has since logged "repaired the database", or you have run "etcdutl verify --accept-damage", disarm the CORRUPT alarm and skip the other steps. Do the same if you have removed the member that had the wrong data. After --accept-damage, write the keys that it listed again.',
     useLearner:
       "The only voter may repair itself from a healthy learner, so start any that is down. Go etcd sends no copy: stop such a learner, and start this release on its data directory. Go on only if the voter is still damaged then.",
     compareHashes: "Compare the members' hashes:",
@@ -166,6 +166,8 @@ export const diagnosisWords = {
       "Start the members that are down, with their data. If that gives a version a majority, the others repair themselves. This finding can outlast a repair until every member has responded or is removed. To check them:",
     chooseVersion:
       "If no version has a majority, compare the hashes, and then the keys, and decide which version is right. If all members respond with equal hashes, a snapshot has replaced the other version, which is in member/lmdb-N.kept of the member that reports it. Compare its keys (docs/incidents/damaged-data.md), disarm the alarm, write the wrong keys again, remove that directory, and restart that member.",
+    compareBeforeRecovery:
+      "The members' data differ. A recovery keeps only one member's version, which may be the wrong one. If the voters are lost for good, compare the versions before you go on (docs/incidents/damaged-data.md#the-data-differ-and-the-quorum-is-lost).",
     keepVoters:
       "Do not remove or replace a voter while the hashes differ, because the remaining voters could then outvote the right version. If a member runs Go etcd or etcd-ts 0.1.0, stop it and start this release on its data directory before the next step.",
     disarmAfterCopy: 'Wait until each of them logs "repaired the database". Then disarm the alarm, if there is one:',

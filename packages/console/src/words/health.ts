@@ -354,7 +354,7 @@ export const healthWords = {
     salvage:
       "没有其他投票成员可以提供数据。请停止所有成员，并对它们的全部数据目录运行 etcdutl salvage。然后在每个成员上恢复它生成的快照；如果备份丢失得更少，则恢复备份（docs/operations/salvage.md）。如果成员有 --wal-dir，请将其传给这两条命令，并在两者之间移走旧日志。",
     disarmRepaired:
-      "如果该成员此后已在日志中记录“repaired the database”，或者你已运行“etcdutl verify --accept-damage”，请解除 CORRUPT 告警，并跳过其余步骤。使用 --accept-damage 之后，请重新写入它列出的键。",
+      "如果该成员此后已在日志中记录“repaired the database”，或者你已运行“etcdutl verify --accept-damage”，请解除 CORRUPT 告警，并跳过其余步骤。如果你已移除持有错误数据的成员，也请这样做。使用 --accept-damage 之后，请重新写入它列出的键。",
     useLearner:
       "唯一的投票成员可能会从健康的 learner 修复自己，因此请启动已停止的 learner。Go etcd 不会发送副本：请停止这样的 learner，并在它的数据目录上启动本版本。只有此后投票成员仍然损坏，才继续下一步。",
     compareHashes: "比较各成员的哈希：",
@@ -362,6 +362,8 @@ export const healthWords = {
       "请保留数据，启动已停止的成员。如果某个版本因此获得多数，其余成员会自行修复。修复之后，此问题可能仍会显示，直到所有成员都已响应或被移除。检查命令：",
     chooseVersion:
       "如果没有任何版本获得多数，请先比较哈希，再比较键，并判定哪个版本正确。如果所有成员都有响应且哈希相同，说明另一个版本已被快照替换，保存在报告此问题的成员的 member/lmdb-N.kept 中。请比较其中的键（参见 docs/incidents/damaged-data.md），解除警报，重新写入错误的键，删除该目录，然后重启该成员。",
+    compareBeforeRecovery:
+      "各成员的数据不一致。恢复只会保留一个成员的版本，而它可能是错误的。如果投票成员已永久丢失，请先比较各个版本再继续（参见 docs/incidents/damaged-data.md#the-data-differ-and-the-quorum-is-lost）。",
     keepVoters:
       "哈希不同时，请勿移除或替换投票成员，否则剩余的投票成员可能以多数票否决正确的版本。如果某个成员运行的是 Go etcd 或 etcd-ts 0.1.0，请先停止它，并在其数据目录上启动当前版本，再执行下一步。",
     disarmAfterCopy: '等待这些成员都在日志中输出 "repaired the database"。如果有警报，再将其解除：',
