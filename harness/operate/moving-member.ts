@@ -71,6 +71,10 @@ export class MovingMember {
   async promote(learner: MovingMember): Promise<void> {
     const id = await learner.id();
     await whenAccepted(() => this.client.cluster.memberPromote(id));
+    // It refuses most calls until it has applied the promotion itself.
+    await until("the promotion on the learner", patienceMs, async () =>
+      (await learner.client.maintenance.status()).isLearner ? undefined : true,
+    );
   }
 
   async id(): Promise<bigint> {
