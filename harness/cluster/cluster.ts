@@ -228,13 +228,14 @@ export class Cluster {
     const peerPort = await freePort();
     const host = this.#options.onHosts === true ? this.network.addHost() : undefined;
     const link = this.#options.proxied === true ? await PeerLink.start(peerPort) : undefined;
+    const scheme = this.#options.scheme ?? "http";
     return {
       name,
       kind,
       peerPort,
       link,
       host,
-      peerUrl: link?.url ?? `${this.#options.scheme ?? "http"}://${host?.address ?? localAddress}:${peerPort}`,
+      peerUrl: link?.url.replace("http", scheme) ?? `${scheme}://${host?.address ?? localAddress}:${peerPort}`,
     };
   }
 

@@ -31,6 +31,8 @@ interface Connection {
 const headerPattern = /\r\nx-server-from: *([0-9a-f]+)\r\n/i;
 
 export class PeerLink {
+  /** How many connections it has accepted. */
+  accepted = 0;
   readonly #server: Server;
   readonly #connections = new Set<Connection>();
   #holds: readonly Hold[] = [];
@@ -82,6 +84,7 @@ export class PeerLink {
   #join(dialler: Socket, targetPort: number): void {
     const member = connect({ port: targetPort, host: "127.0.0.1", noDelay: true });
     dialler.setNoDelay(true);
+    this.accepted++;
     const connection: Connection = { dialler, member, diallerId: undefined, isForgotten: false };
     this.#connections.add(connection);
     dialler.on("data", (bytes: Buffer) => {

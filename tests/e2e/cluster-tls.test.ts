@@ -5,7 +5,8 @@ import { request } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TLSSocket } from "node:tls";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { EtcdClient } from "@etcd-ts/client";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Authority } from "../../harness/certificates/authority.js";
 import { Cluster, type ClusterMember } from "../../harness/cluster/cluster.js";
 
@@ -21,6 +22,7 @@ beforeAll(async () => {
   cluster = await Cluster.start({
     kinds: ["ours", "ours", "ours"],
     scheme: "https",
+    proxied: true,
     flags: [
       ...["--peer-cert-file", file("member.crt"), "--peer-key-file", file("member.key")],
       ...["--peer-trusted-ca-file", file("authority.crt"), "--peer-client-cert-auth"],
@@ -61,6 +63,43 @@ test("the members form a cluster", async () => {
   const follower = await cluster.follower();
   const { id } = await follower.client.lease.grant(60);
   expect((await follower.client.lease.keepAliveOnce(id)).ttl).toBe(60);
+});
+
+test("many calls at once through a follower need few connections between the members", async () => {
+  const { process } = await cluster.follower();
+  const client = new EtcdClient({ endpoints: [process.endpoint], timeoutMs: 120_000 });
+  onTestFinished(() => client.close());
+  const { id: leaderId } = await cluster.leader();
+  const many = (count, call) => Promise.all(Array.from({ length: count }, (_, index) => call(index)));
+  const leases = await many(500, async () => (await client.lease.grant(600)).id);
+  const kinds = {
+    put: [500, (index) => client.kv.put(`many/${index}`, "v", { lease: leases[index] })],
+    get: [500, async (index) => expect((await client.kv.get(`many/${index}`)).count).toBe(1)],
+    delete: [500, (index) => client.kv.delete(`none/${index}`)],
+    renew: [500, async (index) => expect((await client.lease.keepAliveOnce(leases[index])).ttl).toBe(600)],
+    "renew an unknown lease": [
+      200,
+      (index) => expect(client.lease.keepAliveOnce(BigInt(index + 1))).rejects.toThrow("lease not found"),
+    ],
+    "time to live": [
+      500,
+      async (index) => expect((await client.lease.timeToLive(leases[index], { keys: true })).keys).toHaveLength(1),
+    ],
+    "list leases": [100, () => client.lease.list()],
+    "list members": [200, () => client.cluster.memberList()],
+    promote: [200, () => expect(client.cluster.memberPromote(leaderId)).rejects.toThrow("can only promote a learner")],
+    status: [200, () => client.maintenance.status()],
+    hash: [100, () => client.maintenance.hashKv()],
+    alarms: [200, () => client.maintenance.alarmList()],
+    health: [100, async () => (await fetch(`http://${process.endpoint}/health`)).text()],
+    revoke: [500, (index) => client.lease.revoke(leases[index])],
+  };
+  const accepted = () => cluster.members.reduce((sum, { link }) => sum + link.accepted, 0);
+  for (const [kind, [count, call]] of Object.entries(kinds)) {
+    const before = accepted();
+    await many(count, call);
+    expect(accepted() - before, kind).toBeLessThan(count / 4);
+  }
 });
 
 test("who shows no certificate, or another authority's, is not answered", async () => {

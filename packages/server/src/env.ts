@@ -222,6 +222,11 @@ export interface PostRequest {
   readonly connectTimeoutMs?: number;
   /** Gives the attempt up, with the signal's reason. */
   readonly signal?: AbortSignal;
+  /**
+   * @internal For a request that may be served twice. After this many milliseconds without a response it is repeated on
+   * a new connection, and the first response counts.
+   */
+  readonly repeatAfterMs?: number | undefined;
   /** Called for each interim response that the peer sends before its final one; see `ServedRequest.showLife`. */
   readonly onSign?: () => void;
   /** The response's body may not be longer than this. */
@@ -296,6 +301,8 @@ export interface Listener {
 export interface Network {
   post(request: PostRequest): Promise<PostResponse>;
   openStream(request: StreamRequest): Promise<PeerStream>;
+  /** @internal Closes the idle connections that posts to the host and port of this URL would use. */
+  closeIdle?(url: string): void;
   serve(url: string, handler: (request: ServedRequest) => void): Promise<Listener>;
 }
 

@@ -30,6 +30,7 @@ export class SharedPeerPort {
     this.network = {
       post: (request) => underlying.post(request),
       openStream: (request) => underlying.openStream(request),
+      closeIdle: (url) => underlying.closeIdle?.(url),
       serve: async (url, handler) => {
         this.#serveMember = (request) => {
           handlers.observe(request);

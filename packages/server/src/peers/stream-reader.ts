@@ -88,7 +88,7 @@ export class StreamReader {
     if (this.#stopped) return stream.close();
     const clusterId = parseHexId(stream.headers["x-etcd-cluster-id"]);
     const isForeign = clusterId !== undefined && clusterId !== local.clusterId;
-    if (stream.status === 200 && !isForeign) return this.#read(stream);
+    if (stream.status === 200 && !isForeign) return this.#read(stream, url);
     stream.close();
     if (stream.status === 410 && !isForeign) {
       this.#ports.removed();
@@ -128,7 +128,7 @@ export class StreamReader {
       .finally(() => timer.cancel());
   }
 
-  #read(stream: PeerStream): void {
+  #read(stream: PeerStream, url: string): void {
     this.#stream = stream;
     this.#refusedWith = undefined;
     this.#ports.status.introduced(stream.headers);
@@ -153,15 +153,17 @@ export class StreamReader {
       },
       (error) => this.#lost(stream, error === undefined ? undefined : String(error)),
     );
-    this.#watchSilence(stream);
+    this.#watchSilence(stream, url);
   }
 
-  #watchSilence(stream: PeerStream): void {
+  #watchSilence(stream: PeerStream, url: string): void {
     const { clock, silenceMsMax } = this.#ports;
     const restMs = this.#lastHeardAt + silenceMsMax - clock.now();
     this.#timer = setSilenceTimer(clock, Math.max(restMs, 0), () => {
-      if (clock.now() - this.#lastHeardAt < silenceMsMax) return this.#watchSilence(stream);
+      if (clock.now() - this.#lastHeardAt < silenceMsMax) return this.#watchSilence(stream, url);
       stream.close();
+      // A firewall that has forgotten this connection has forgotten the others too.
+      this.#ports.network.closeIdle?.(`${url}${this.#path}`);
       this.#lost(stream, "i/o timeout");
     });
   }

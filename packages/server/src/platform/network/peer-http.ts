@@ -3,9 +3,7 @@
  * redirects followed.
  */
 
-import { once } from "node:events";
 import http from "node:http";
-import { Agent as TlsAgent, request as tlsRequest } from "node:https";
 import type { Socket } from "node:net";
 import type { TlsOptions } from "node:tls";
 import {
@@ -16,23 +14,13 @@ import {
   TlsAcceptor,
   type TlsGuard,
 } from "@etcd-ts/grpc";
-import {
-  canonicalAddress,
-  clearTimeout,
-  type DialTls,
-  httpDialer,
-  setImmediate,
-  setLongTimeout,
-  setTimeout,
-  timerDelayMaxMs,
-  wasChainRefused,
-  wasChainRefusedByAlert,
-} from "@etcd-ts/grpc/internal";
+import { canonicalAddress, type DialTls, setLongTimeout, timerDelayMaxMs } from "@etcd-ts/grpc/internal";
 import { parseUrl } from "@etcd-ts/store";
-import type { Listener, Network, PeerStream, PostRequest, PostResponse, ServedBody, ServedRequest } from "../../env.js";
+import type { Listener, Network, PeerStream, PostRequest, ServedBody, ServedRequest } from "../../env.js";
 import type { ClientLimit } from "../../refusal.js";
 import { handshakeFault } from "../../tls/handshake-faults.js";
 import { ChunkWriter } from "./chunk-writer.js";
+import { flatten, headerBytesMax, limitConnecting, PeerPosts, placeOf } from "./peer-posts.js";
 import { connectTo, openStream } from "./peer-stream.js";
 import { bindUrl, isOverTls } from "./ports.js";
 
@@ -44,7 +32,6 @@ export interface PeerTls {
   readonly guard: TlsGuard;
 }
 
-const headerBytesMax = 16 * 1024;
 /** Far more than the members of a cluster open; one more is closed before anything is spent on it. */
 const connectionsMax = 4096;
 
@@ -81,56 +68,6 @@ const limitsByCode: ReadonlyMap<unknown, LimitName> = new Map([
   ["ERR_HTTP_REQUEST_TIMEOUT", "request-timeout"],
 ]);
 
-function flatten(headers: http.IncomingHttpHeaders): Record<string, string> {
-  const flat: Record<string, string> = {};
-  for (const [name, value] of Object.entries(headers)) {
-    if (value !== undefined) flat[name] = Array.isArray(value) ? value.join(", ") : value;
-  }
-  return flat;
-}
-
-const agentOptions = { keepAlive: true, maxFreeSockets: 8 };
-
-interface Agents {
-  readonly http: http.Agent;
-  readonly https: TlsAgent;
-}
-
-/** The URL of a unix socket has no place for a path: it ends where what the peer protocol asks for begins. */
-const socketUrl = /^(unixs?):(?:\/\/)?(.+)(\/(?:raft|members|version|leases|downgrade)(?:[/?].*)?)$/;
-
-interface Place {
-  /** As HTTP has it. */
-  readonly url: string;
-  readonly isSecure: boolean;
-  /** For a unix socket. */
-  readonly socketPath?: string;
-}
-
-function placeOf(url: string): Place {
-  const [, scheme, socketPath, target] = socketUrl.exec(url) ?? [];
-  if (socketPath === undefined) return { url, isSecure: url.startsWith("https:") };
-  const isSecure = scheme === "unixs";
-  return { url: `${isSecure ? "https" : "http"}://localhost${target}`, isSecure, socketPath };
-}
-
-function request(options: Pick<PostRequest, "url" | "method" | "headers">, agents: Agents): http.ClientRequest {
-  const common = { method: options.method, headers: options.headers, maxHeaderSize: headerBytesMax };
-  const { url, isSecure, ...socket } = placeOf(options.url);
-  const outgoing = isSecure
-    ? tlsRequest(url, { ...common, ...socket, agent: agents.https })
-    : http.request(url, { ...common, ...socket, agent: agents.http });
-  // A connection reset during the response also emits an error on the request, which nobody awaits by then. The
-  // response itself ends with an error.
-  outgoing.on("error", () => {});
-  return outgoing;
-}
-
-async function responseTo(outgoing: http.ClientRequest): Promise<http.IncomingMessage> {
-  const [incoming] = (await once(outgoing, "response")) as [http.IncomingMessage];
-  return incoming;
-}
-
 /** Breaks a request off when its time is over or it is given up. Returns what leaves it alone again. */
 function limited(
   outgoing: { destroy(reason?: Error): unknown },
@@ -145,57 +82,6 @@ function limited(
     timer?.cancel();
     signal?.removeEventListener("abort", giveUp);
   };
-}
-
-function limitConnecting(outgoing: http.ClientRequest | Socket, timeoutMs: number): void {
-  const check = (): void => {
-    const socket = outgoing instanceof http.ClientRequest ? outgoing.socket : outgoing;
-    if (socket?.connecting === true) outgoing.destroy(new Error(`no connection in ${timeoutMs} ms`));
-  };
-  // An event loop that was blocked first handles what has arrived meanwhile.
-  const timer = setTimeout(() => setImmediate(check), timeoutMs);
-  outgoing.once("close", () => clearTimeout(timer));
-}
-
-async function collect(incoming: http.IncomingMessage, bytesMax: number): Promise<Uint8Array> {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of incoming as AsyncIterable<Buffer>) {
-    size += chunk.length;
-    if (size > bytesMax) {
-      incoming.destroy();
-      throw new RangeError(`response exceeds ${bytesMax} bytes`);
-    }
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
-}
-
-async function sendBody(outgoing: http.ClientRequest, { body, trailers }: PostRequest): Promise<void> {
-  if (body === undefined || body instanceof Uint8Array) {
-    // Node tells nobody how long the body of a GET is, so that it would be taken for the next request.
-    if (body !== undefined) outgoing.setHeader("content-length", body.length);
-    outgoing.end(body);
-    return;
-  }
-  for await (const chunk of body) {
-    // A request that was closed while this piece was being made emits neither "drain" nor another "close".
-    if (!outgoing.write(chunk) && !outgoing.destroyed) await drained(outgoing);
-    if (outgoing.destroyed) return;
-  }
-  if (trailers !== undefined) outgoing.addTrailers(trailers());
-  outgoing.end();
-}
-
-/** Resolves when more may be written, or never again. Not `once`, whose other half would listen on after each wait. */
-function drained(outgoing: http.ClientRequest): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      outgoing.off("drain", end).off("close", end);
-      resolve();
-    };
-    outgoing.on("drain", end).on("close", end);
-  });
 }
 
 function served(
@@ -256,13 +142,11 @@ export function createNetwork(
   limits: ConnectionLimits = defaultLimits,
   ports: ReadonlyMap<string, BoundPort> = new Map(),
 ): Network {
-  const agents: Agents = {
-    http: Object.assign(new http.Agent(agentOptions), { createConnection: httpDialer() }),
-    https: Object.assign(new TlsAgent(agentOptions), { createConnection: httpDialer(() => tls?.client() ?? {}) }),
-  };
+  const posts = new PeerPosts(() => tls?.client() ?? {});
   const onLimit: PeerLimitListener = (limit, address) => limitListeners.get(network)?.(limit, address);
   const network: Network = {
-    post: (options) => sendPost(options, agents).catch(throwInGoWords),
+    post: (options) => posts.send(options).catch(throwInGoWords),
+    closeIdle: (url) => posts.closeIdle(url),
 
     async openStream(options): Promise<PeerStream> {
       const { url, isSecure, socketPath } = placeOf(options.url);
@@ -289,42 +173,6 @@ function throwInGoWords(error: unknown): never {
   throw reason === undefined
     ? error
     : new Error(handshakeFault(Object.assign(new Error(), { reason })), { cause: error });
-}
-
-/** A member that joins asks each peer only once, so a request is repeated with the other certificate chain. */
-function sendPost(options: PostRequest, agents: Agents): Promise<PostResponse> {
-  const outgoing = request(options, agents);
-  return exchange(outgoing, options).catch((error: unknown) => {
-    const isWhole = options.body === undefined || options.body instanceof Uint8Array;
-    const wasRefused = options.method === "GET" ? wasChainRefused : wasChainRefusedByAlert;
-    if (!isWhole || !wasRefused(outgoing.socket, error)) throw error;
-    return exchange(request(options, agents), options);
-  });
-}
-
-async function exchange(outgoing: http.ClientRequest, options: PostRequest): Promise<PostResponse> {
-  const letGo = limited(outgoing, options);
-  if (options.connectTimeoutMs !== undefined) limitConnecting(outgoing, options.connectTimeoutMs);
-  // After an early response the connection may break while the body is still being sent.
-  outgoing.on("error", () => outgoing.destroy());
-  if (options.onSign !== undefined) outgoing.on("information", options.onSign);
-  // Read at once: Node discards an unread response when the request is destroyed.
-  const responded = responseTo(outgoing).then(async (incoming) => ({
-    status: incoming.statusCode ?? 0,
-    headers: flatten(incoming.headers),
-    body: await collect(incoming, options.responseBytesMax),
-  }));
-  const sent = sendBody(outgoing, options).catch((error: unknown) => {
-    // The peer must not wait for the rest.
-    outgoing.destroy();
-    throw error;
-  });
-  try {
-    const [response] = await Promise.all([responded, sent]);
-    return response;
-  } finally {
-    letGo();
-  }
 }
 
 type Handler = (incoming: http.IncomingMessage, response: http.ServerResponse) => void;
