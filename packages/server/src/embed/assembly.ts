@@ -84,6 +84,7 @@ function makeNetwork(env: Env, config: MemberConfig, identity: Identity, options
     clusterId: identity.clusterId,
     advertisedUrls: config.initialAdvertisePeerUrls.map((url) => url.text),
     electionMs: config.electionMs,
+    heartbeatMs: config.heartbeatMs,
     leaderPriority: config.leaderPriority,
     readTimeoutMs: config.raftReadTimeoutMs,
     writeTimeoutMs: config.raftWriteTimeoutMs,

@@ -37,8 +37,13 @@ export interface LeasePorts {
 }
 
 export interface LeaseForwarding {
-  renew(id: bigint, done: (result: RenewOutcome) => void): void;
+  renew(id: bigint, done: (result: RenewOutcome) => void, options?: RenewOptions): void;
   timeToLive(id: bigint, keys: boolean, done: (result: TimeToLiveOutcome) => void): void;
+}
+
+export interface RenewOptions {
+  /** The client seems to wait for the response before it goes on, so a follower does not wait for more renewals. */
+  readonly isUrgent: boolean;
 }
 
 /** `ttl` is the granted one. */
@@ -54,8 +59,8 @@ export class Leases {
     this.#ports = ports;
   }
 
-  renew(id: bigint, done: (result: RenewOutcome) => void): void {
-    if (!this.#ports.isLeader()) return this.#forwardRenew(id, done);
+  renew(id: bigint, done: (result: RenewOutcome) => void, options?: RenewOptions): void {
+    if (!this.#ports.isLeader()) return this.#forwardRenew(id, done, options);
     this.#renewAsLeader(id, done, (isConfirmed) => {
       if (isConfirmed || !this.#ports.isLeader()) this.#forwardRenew(id, done);
       else done({ refusal: notPrimary });
@@ -65,6 +70,12 @@ export class Leases {
   /** Handles a renewal that another member has forwarded, and does not forward it again. */
   renewHere(id: bigint, done: (result: RenewOutcome) => void): void {
     this.#renewAsLeader(id, done, () => done({ refusal: notPrimary }));
+  }
+
+  /** @internal As `renewHere`, but gives undefined if the renewal would have to wait for an entry. */
+  renewWithoutWaiting(id: bigint, done: (result: RenewOutcome | undefined) => void): void {
+    const noResult = (): void => done(undefined);
+    this.#renewAsLeader(id, done, noResult, noResult);
   }
 
   timeToLive(id: bigint, keys: boolean, done: (result: TimeToLiveOutcome) => void): void {
@@ -101,8 +112,16 @@ export class Leases {
     runSlices(scheduler.queues.bulk, sort, (sorted) => done({ ttl, grantedTtl, keys: sorted }));
   }
 
-  /** `notLeading` is called instead of `done` if leadership was not confirmed, or the lessor is not the primary one. */
-  #renewAsLeader(id: bigint, done: (result: RenewOutcome) => void, notLeading: (isConfirmed: boolean) => void): void {
+  /**
+   * `notLeading` is called instead of `done` if leadership was not confirmed, or the lessor is not the primary one.
+   * `insteadOfWaiting` is called if the result depends on an entry that is not applied yet.
+   */
+  #renewAsLeader(
+    id: bigint,
+    done: (result: RenewOutcome) => void,
+    notLeading: (isConfirmed: boolean) => void,
+    insteadOfWaiting?: () => void,
+  ): void {
     const ports = this.#ports;
     const { lessor, clock, expiryClock } = ports;
     let isRenewed = false;
@@ -119,17 +138,20 @@ export class Leases {
         case "notPrimary":
           return notLeading(true);
         case "expired":
+          if (insteadOfWaiting) return insteadOfWaiting();
           lessor.onSettled(id, (settled) =>
             settled === "revoked" ? done({ refusal: "leaseNotFound" }) : notLeading(true),
           );
           return;
         case "checkpointFirst":
+          if (insteadOfWaiting) return insteadOfWaiting();
           return ports.clearRemainingTtl(id, () => renew(true));
       }
     };
     ports.confirmLeadership((leads) => {
       if (!leads) return notLeading(false);
       if (lessor.isPrimary && lessor.exists(id) && !ports.isBeingRevoked(id)) return renew(false);
+      if (insteadOfWaiting) return insteadOfWaiting();
       // Another member may have acknowledged the grant or the revocation.
       ports.waitApplied(appliedWaitMs, (reached) =>
         reached ? renew(false) : done({ refusal: "timeoutWaitAppliedIndex" }),
@@ -139,9 +161,9 @@ export class Leases {
     if (!isRenewed) lessor.extend(id, clock.now(), expiryClock.now());
   }
 
-  #forwardRenew(id: bigint, done: (result: RenewOutcome) => void): void {
+  #forwardRenew(id: bigint, done: (result: RenewOutcome) => void, options?: RenewOptions): void {
     const { forward } = this.#ports;
     if (forward === undefined) return done({ refusal: "noLeader" });
-    forward.renew(id, done);
+    forward.renew(id, done, options);
   }
 }

@@ -11,6 +11,7 @@ test("a member shows who it is", () => {
   expect(requestHeaders(local)).toEqual({
     "x-server-from": "8e9e05c52164694d",
     "x-etcd-ts-retries": "1",
+    "x-etcd-ts-renewal-batches": "1",
     "x-server-version": "3.7.5",
     "x-min-cluster-version": "3.0.0",
     "x-etcd-cluster-id": "cdf818194e3a8c32",

@@ -28,6 +28,9 @@ export function parseHexId(text: string | undefined): bigint | undefined {
 /** On both sides of a peer stream: this member takes part in safe retries (docs/internals/retries.md). */
 export const retriesHeader = "x-etcd-ts-retries";
 
+/** On both sides of a peer stream: this member takes batches of lease renewals. */
+export const batchesHeader = "x-etcd-ts-renewal-batches";
+
 const priorityHeader = "x-etcd-ts-leader-priority";
 
 /** On both sides of a peer stream: this member's `--leader-priority`, unless it is 0. */
@@ -47,6 +50,7 @@ export function requestHeaders(local: LocalIdentity): Record<string, string> {
     "x-min-cluster-version": minClusterVersion,
     "x-etcd-cluster-id": hexId(local.clusterId),
     [retriesHeader]: "1",
+    [batchesHeader]: "1",
     ...priorityHeaders(local),
     "x-peerurls": local.peerUrls().join(","),
   };

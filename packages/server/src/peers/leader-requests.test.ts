@@ -42,6 +42,7 @@ test.each([
     ...{ clock, network: { post }, requestTimeoutMs: 0 },
     leaderUrls: () => ["http://first", "http://second"],
     leaderHeaders: () => leaderHeaders,
+    leaderTakesBatches: () => false,
   };
   const renewed = await new Promise((done) => forwardLeases(lookup).renew(7n, done));
   const found = await new Promise((done) => forwardLeases(lookup).timeToLive(7n, false, done));

@@ -1,7 +1,7 @@
 /** Requests that only the leader can serve, sent to its peer port. */
 
 import { DecodeError } from "@etcd-ts/api";
-import type { Clock, Env, Network, PostResponse } from "../env.js";
+import type { Clock, Env, Network, PostRequest, PostResponse } from "../env.js";
 import type { Refusal } from "../refusal.js";
 
 /** The response may list all keys of a lease. Source: etcd leasehttp. */
@@ -24,10 +24,14 @@ export interface LeaderLookup {
   onLeaderChange?(listener: () => void): (() => void) | undefined;
 }
 
-export interface LeaderRequest {
+export interface LeaderRequest<Result> extends Pick<PostRequest, "headers" | "repeatAfterMs"> {
   readonly path: string;
-  readonly headers: Readonly<Record<string, string>>;
-  readonly body: Uint8Array;
+  /** Called for each attempt. */
+  body(): Uint8Array;
+  /** Default: the request timeout from now. */
+  readonly deadlineMs?: number;
+  /** Called before each attempt. If it returns a result, nothing is sent. */
+  instead?(): Verdict<Result>;
 }
 
 /** The final result, or undefined to try the next URL. */
@@ -36,23 +40,29 @@ type Verdict<Result> = Result | undefined;
 /** Tries the leader's URLs in rounds until one gives a result or the request times out. Rejects with a `Refusal`. */
 export async function askLeader<Result>(
   lookup: LeaderLookup,
-  request: LeaderRequest,
+  request: LeaderRequest<Result>,
   judge: (response: PostResponse) => Verdict<Result>,
 ): Promise<Result> {
   const { clock, network } = lookup;
-  const deadline = clock.now() + lookup.requestTimeoutMs;
+  const { repeatAfterMs } = request;
+  const deadline = request.deadlineMs ?? clock.now() + lookup.requestTimeoutMs;
   for (;;) {
     const urls = lookup.leaderUrls();
     const headers = { ...request.headers, ...lookup.leaderHeaders() };
     for (const url of urls) {
+      const instead = request.instead?.();
+      if (instead !== undefined) return instead;
       const timeoutMs = Math.max(1, deadline - clock.now());
       const posted = network
         .post({
           url: `${url}${request.path}`,
           method: "POST",
           headers,
-          body: request.body,
+          body: request.body(),
           timeoutMs,
+          repeatAfterMs,
+          // The kernel repeats a lost attempt to connect ever more rarely.
+          ...(repeatAfterMs !== undefined && { connectTimeoutMs: repeatAfterMs }),
           responseBytesMax,
         })
         .catch(() => undefined);

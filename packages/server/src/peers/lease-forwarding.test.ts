@@ -20,6 +20,7 @@ function setup(urls: string[] = ["http://leader-a", "http://leader-b"]) {
     requestTimeoutMs: 7000,
     leaderUrls: () => urls,
     leaderHeaders: () => ({}),
+    leaderTakesBatches: () => false,
   });
   return { clock, network, leases, urls };
 }

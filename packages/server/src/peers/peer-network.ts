@@ -13,13 +13,14 @@ import type { PreferencePeers } from "../member/preferred-leader.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { serverVersion } from "../version.js";
 import { hexId } from "./identity.js";
-import { type LeaderLookup, reportMisdirected } from "./leader-requests.js";
+import { reportMisdirected } from "./leader-requests.js";
 import { forwardLeases } from "./lease-forwarding.js";
 import { type EntryId, isCandidateBehind } from "./message-gate.js";
 import { type EndpointPorts, PeerRoutes } from "./peer-routes.js";
 import { exchangePreference } from "./preference-exchange.js";
 import { forwardPromotion } from "./promotion-forwarding.js";
 import { RaftTransport } from "./raft-transport.js";
+import type { LeaseLookup } from "./renewal-forwarder.js";
 import { announceRowStreams, receiveSnapshot } from "./snapshot-receiver.js";
 import { SnapshotSender } from "./snapshot-sender.js";
 
@@ -29,6 +30,8 @@ export interface PeerNetworkOptions {
   readonly clusterId: bigint;
   readonly advertisedUrls: readonly string[];
   readonly electionMs: number;
+  /** @internal */
+  readonly heartbeatMs?: number;
   /** @internal */
   readonly leaderPriority?: number | undefined;
   readonly requestTimeoutMs: number;
@@ -44,6 +47,8 @@ export interface PeerNetworkOptions {
 /** Source: etcd server.go, stopWithDelay of a member that applied its own removal. */
 const removedDelayMs = 1000;
 const plainText = { "content-type": "text/plain; charset=utf-8" };
+/** A longer wait would save few requests. */
+const gatherMsMax = 20;
 const versionTimeoutMs = 7000;
 const versionBytesMax = 64 * 1024;
 
@@ -54,7 +59,7 @@ export class PeerNetwork implements PeerTransport {
   readonly #options: PeerNetworkOptions;
   readonly #transport: RaftTransport;
   readonly #sender: SnapshotSender;
-  readonly #lookup: LeaderLookup;
+  readonly #lookup: LeaseLookup;
   readonly #listeners: Listener[] = [];
   #member: Member | undefined;
   #routes: PeerRoutes | undefined;
@@ -120,11 +125,19 @@ export class PeerNetwork implements PeerTransport {
     this.leases = forwardLeases(this.#lookup);
   }
 
-  #leaderLookup({ env, requestTimeoutMs }: PeerNetworkOptions): LeaderLookup {
+  #leaderLookup({ env, requestTimeoutMs, electionMs, heartbeatMs = 100 }: PeerNetworkOptions): LeaseLookup {
     return {
       clock: env.clock,
       network: env.network,
       requestTimeoutMs,
+      repeatAfterMs: 2 * electionMs,
+      gatherMs: Math.min(heartbeatMs / 5, gatherMsMax),
+      leaderTakesBatches: () => {
+        const leader = this.#member?.leader ?? 0n;
+        // A member that has just been elected sends to its own port what it had gathered.
+        if (leader === this.#options.memberId) return true;
+        return leader === 0n ? undefined : this.#transport.takesRenewalBatches(leader);
+      },
       onLeaderChange: (listener) => this.#member?.onLeaderChange(listener),
       leaderUrls: () => {
         const member = this.#member;

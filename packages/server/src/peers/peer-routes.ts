@@ -27,6 +27,7 @@ import {
   preferenceBytesMax,
   preferencePath,
 } from "./preference-exchange.js";
+import { batchPath, decodeBatch, renewBatch, waitingBatchPath } from "./renewal-batch.js";
 
 /** Source: leasehttp.maxLeaseRequestBytes. */
 const leaseBodyBytesMax = 64 * 1024;
@@ -84,6 +85,8 @@ export class PeerRoutes {
         return true;
       case "/leases":
       case "/leases/internal":
+      case batchPath:
+      case waitingBatchPath:
         this.#ifAddressed(request, () => this.#leases(request, path));
         return true;
       case preferencePath:
@@ -216,7 +219,8 @@ export class PeerRoutes {
       (body) => {
         try {
           if (path === "/leases") this.#renew(request, body);
-          else this.#timeToLive(request, body);
+          else if (path === "/leases/internal") this.#timeToLive(request, body);
+          else this.#renewBatch(request, body, path);
         } catch {
           request.respond(400, plain, "error unmarshalling request\n");
         }
@@ -236,6 +240,14 @@ export class PeerRoutes {
       const bytes = messageBytes(lease.leaseKeepAlive.response, response);
       request.respond(200, protobuf, bytes);
     });
+  }
+
+  #renewBatch(request: ServedRequest, body: Uint8Array, path: string): void {
+    const ids = decodeBatch(body);
+    if (ids === undefined) return request.respond(400, plain, "error unmarshalling request\n");
+    renewBatch(this.#member, { ids, mayWait: path === waitingBatchPath }, (results) =>
+      request.respond(200, { "content-type": "application/octet-stream" }, results),
+    );
   }
 
   #timeToLive(request: ServedRequest, body: Uint8Array): void {

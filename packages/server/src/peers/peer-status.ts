@@ -8,7 +8,7 @@
 import type { Clock, Logger } from "../env.js";
 import type { PeerMetrics } from "../metrics/member-metrics.js";
 import { isUnsupportedPeer } from "../version.js";
-import { hexId, priorityIn, retriesHeader } from "./identity.js";
+import { batchesHeader, hexId, priorityIn, retriesHeader } from "./identity.js";
 
 /** Two in each direction. */
 const streamsPerPeer = 4;
@@ -21,6 +21,8 @@ export class PeerStatus {
   supportsRetries: boolean | undefined;
   /** As the headers of the last stream said. */
   leaderPriority = 0;
+  /** As the headers of the last stream said. */
+  takesRenewalBatches = false;
   /** When a stream from the peer last delivered anything, in monotonic milliseconds. */
   heardAtMs: number = Number.NEGATIVE_INFINITY;
   readonly #clock: Clock;
@@ -62,6 +64,7 @@ export class PeerStatus {
   /** The peer's headers for a stream in either direction. */
   introduced(headers: Readonly<Record<string, string>>): void {
     this.supportsRetries = headers[retriesHeader] === "1";
+    this.takesRenewalBatches = headers[batchesHeader] === "1";
     this.leaderPriority = priorityIn(headers);
     this.#noteVersion((headers["x-server-version"] ?? "").slice(0, versionLengthMax));
   }

@@ -9,7 +9,7 @@ import { parseMembers } from "./member-list.js";
 
 export async function forwardPromotion(lookup: LeaderLookup, { id, token }: Promotion): Promise<Promoted> {
   const headers: Record<string, string> = token === undefined ? {} : { authorization: token };
-  const request = { path: `/members/promote/${id}`, headers, body: new Uint8Array(0) };
+  const request = { path: `/members/promote/${id}`, headers, body: () => new Uint8Array(0) };
   try {
     return await askLeader<Promoted>(lookup, request, ({ status, body }) => {
       if (status === 200) return { members: parseMembers(body) ?? [] };

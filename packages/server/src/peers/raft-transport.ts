@@ -12,7 +12,7 @@ import type { ServedRequest } from "../env.js";
 import { createPeerMetrics, type PeerMetrics } from "../metrics/member-metrics.js";
 import { serverVersion } from "../version.js";
 import { readBody } from "./body.js";
-import { hexId, incompatibility, parseHexId, priorityHeaders, retriesHeader } from "./identity.js";
+import { batchesHeader, hexId, incompatibility, parseHexId, priorityHeaders, retriesHeader } from "./identity.js";
 import { malformed, misdirected } from "./message-gate.js";
 import { Peer, type PeerEnvironment, type StreamKind } from "./peer.js";
 import { PeerStatus } from "./peer-status.js";
@@ -122,6 +122,10 @@ export class RaftTransport {
     if (id !== undefined) return this.#peers.get(id)?.status.supportsRetries;
     for (const { status } of this.#peers.values()) if (status.supportsRetries === false) return false;
     return true;
+  }
+
+  takesRenewalBatches(id: bigint): boolean {
+    return this.#peers.get(id)?.status.takesRenewalBatches === true;
   }
 
   /** See `PreferencePeers`. */
@@ -270,6 +274,7 @@ export class RaftTransport {
       ...this.#clusterHeader(),
       "x-server-version": serverVersion,
       [retriesHeader]: "1",
+      [batchesHeader]: "1",
       ...priorityHeaders(this.#options.local),
     };
     peer.attach(kind, request.openBody(200, headers, this.#options.writeTimeoutMs));

@@ -13,6 +13,9 @@ import { decodeRequest, type Handlers, sendWith, unary } from "./method.js";
 import { respondList } from "./respond-list.js";
 import { countStreamFailure, malformedStream } from "./stream-failures.js";
 
+/** Go's client looks for due renewals every 500 ms. */
+const loopPauseMsMax = 100;
+
 /** What the lease service needs of the member. */
 export type LeaseMember = Pick<
   Member,
@@ -89,6 +92,7 @@ function keepAlive(member: LeaseMember, context: Context): StreamReceiver {
   const { call } = context;
   let pending = 0;
   let halfClosed = false;
+  let respondedAtMs: number | undefined;
   const finish = (): void => {
     if (halfClosed && pending === 0) call.end({ code: 0, message: "" });
   };
@@ -100,9 +104,13 @@ function keepAlive(member: LeaseMember, context: Context): StreamReceiver {
       if (request === undefined) return countStreamFailure(member.metrics, "lease-keepalive", malformedStream);
       const { id } = request;
       const header = member.headerFields(member.mvcc.currentRevision());
+      // A client that renews by a timer has been silent for longer. One that renews in a loop waits for each response.
+      const isUrgent =
+        pending === 0 && (respondedAtMs === undefined || member.clock.now() - respondedAtMs < loopPauseMsMax);
       if (++pending >= waitLimits.keepAlivesPerStream) call.pauseReceiving();
       const onRenewed = (result: RenewOutcome): void => {
         if (pending-- === waitLimits.keepAlivesPerStream) call.resumeReceiving();
+        respondedAtMs = member.clock.now();
         if (call.ended) return;
         if ("refusal" in result && result.refusal !== "leaseNotFound") {
           return context.refuse(result.refusal === "timeout" ? deadlineExceeded : result.refusal);
@@ -111,7 +119,9 @@ function keepAlive(member: LeaseMember, context: Context): StreamReceiver {
         if (!sendWith(call, lease.leaseKeepAlive.response, { header, id, ttl })) call.pauseReceiving();
         finish();
       };
-      member.requests.whenKeysAllowed(context, "write", { lease: id }, () => member.leases.renew(id, onRenewed));
+      member.requests.whenKeysAllowed(context, "write", { lease: id }, () =>
+        member.leases.renew(id, onRenewed, { isUrgent }),
+      );
     },
     onHalfClose() {
       halfClosed = true;
