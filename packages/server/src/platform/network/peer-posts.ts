@@ -22,6 +22,8 @@ export const headerBytesMax: number = 16 * 1024;
 const keptPoolsMax = 64;
 /** Lets the kernel notice an idle connection that is dead, and a firewall keep one that is not. */
 const keepAliveMs = 1000;
+/** Clients decide how many of these requests there are, so each route has connections of its own. */
+const forwardedRoute = /^\/(?:leases.*|members\/promote)/;
 
 export class PeerPosts {
   readonly #tls: () => DialTls;
@@ -39,8 +41,7 @@ export class PeerPosts {
     let socket: Socket | undefined;
     const request = {
       ...options,
-      // Clients decide how many lease requests there are.
-      group: url.pathname.startsWith("/leases") ? url.pathname : "",
+      group: forwardedRoute.exec(url.pathname)?.[0] ?? "",
       connect: (): HttpConnection => {
         const connection = new HttpConnection(url, place.socketPath, place.isSecure ? this.#tls() : undefined);
         if (options.connectTimeoutMs !== undefined) limitConnecting(connection.socket, options.connectTimeoutMs);
