@@ -5,7 +5,7 @@
  */
 
 import { type Command, type Invocation, nodeIo, runProgram } from "@etcd-ts/cli";
-import { withoutSecrets } from "@etcd-ts/cli/internal";
+import { exitOnSignalsAsFirstProcess, withoutSecrets } from "@etcd-ts/cli/internal";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
 import { endBySignal, killIfLogBlocksExit, printText } from "@etcd-ts/server/internal";
 import { consoleCommand } from "./console/command.js";
@@ -27,6 +27,7 @@ const root: Command<Invocation> = {
 
 const program = { root, execute: (run: (invocation: Invocation) => Promise<void>, made: Invocation) => run(made) };
 const io = Object.assign(nodeIo(), { error: (text: string) => printText("stderr", withoutSecrets(text)) });
+exitOnSignalsAsFirstProcess();
 ignoreUnusedSignals();
 killIfLogBlocksExit();
 for (const signal of ["SIGTERM", "SIGINT"] as const) process.on(signal, () => endBySignal(signal));
