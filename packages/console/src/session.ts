@@ -6,15 +6,21 @@ import { Cell } from "./basics/cell.js";
 import { pause } from "./basics/pause.js";
 import { Health } from "./cluster/health.js";
 import type { Api, WithHeader } from "./gateway/api.js";
+import { causeOf } from "./gateway/failure-cause.js";
 import { Code, isCode, messageOf } from "./gateway/gateway.js";
+
+export type SignedOutReason =
+  /** A user was signed in, and the member has rejected the token. */
+  | "expired"
+  /** The gateway refuses the client certificate, so nobody can sign in. */
+  | "commonName";
 
 export type Access =
   /** No member has responded yet. */
   | { readonly kind: "unknown" }
   /** Authentication is disabled. */
   | { readonly kind: "open" }
-  /** `expired`: a user was signed in, and the member has rejected the token. */
-  | { readonly kind: "signed-out"; readonly expired: boolean }
+  | { readonly kind: "signed-out"; readonly reason?: SignedOutReason | undefined }
   | { readonly kind: "signed-in"; readonly user: string };
 
 const pollIntervalMs = 2000;
@@ -30,7 +36,7 @@ export class Session {
   constructor(api: Api) {
     this.#api = api;
     this.health = new Health(api);
-    api.gateway.onTokenRefused = () => this.#signedOut({ expired: true });
+    api.gateway.onTokenRefused = () => this.#signedOut("expired");
   }
 
   /** Polls while the tab is visible. */
@@ -47,12 +53,15 @@ export class Session {
   /** Never rejects. */
   refresh(): Promise<void> {
     return this.health.poll(async () => {
-      const { kind } = this.access.value;
-      if (kind === "unknown" || (kind === "open" && this.health.state.value.status === undefined)) {
-        await this.#findAccess();
-      }
+      if (this.#mayAccessChange()) await this.#findAccess();
       return this.access.value.kind !== "signed-out";
     });
+  }
+
+  #mayAccessChange(): boolean {
+    const access = this.access.value;
+    if (access.kind === "signed-out") return access.reason === "commonName";
+    return access.kind === "unknown" || (access.kind === "open" && this.health.state.value.status === undefined);
   }
 
   /** `auth/status` needs a quorum. A serializable read does not, and fails without a token if authentication is enabled. */
@@ -69,7 +78,8 @@ export class Session {
     } catch (error) {
       if (isCode(error, Code.unavailable)) throw error;
       const needsToken = /user name is empty|invalid auth token/.test(messageOf(error));
-      this.access.value = needsToken ? { kind: "signed-out", expired: false } : { kind: "open" };
+      if (causeOf(error) === "commonName") this.access.value = { kind: "signed-out", reason: "commonName" };
+      else this.access.value = { kind: needsToken ? "signed-out" : "open" };
     }
   }
 
@@ -93,12 +103,12 @@ export class Session {
   }
 
   signOut(): void {
-    this.#signedOut({ expired: false });
+    this.#signedOut();
   }
 
-  #signedOut({ expired }: { readonly expired: boolean }): void {
+  #signedOut(reason?: SignedOutReason): void {
     this.#api.gateway.token = undefined;
     this.health.forget();
-    this.access.value = { kind: "signed-out", expired };
+    this.access.value = { kind: "signed-out", reason };
   }
 }

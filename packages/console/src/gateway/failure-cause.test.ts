@@ -12,6 +12,7 @@ test.each([
   [3, "etcdserver: request is too large", "tooLarge"],
   [5, "etcdserver: requested lease not found", "leaseEnded"],
   [11, "etcdserver: mvcc: required revision has been compacted", "compacted"],
+  [3, "CommonName of client sending a request against gateway will be ignored and not used as expected", "commonName"],
   [11, "etcdserver: mvcc: required revision is a future revision", undefined],
   [8, 'etcdserver: quota "a" exceeded: prefix "request is too large" would hold 2 keys', undefined],
 ])("code %i, %s: %s", (code, message, cause) => {

@@ -9,7 +9,8 @@ export type FailureCause =
   | "noSpace"
   | "tooLarge"
   | "leaseEnded"
-  | "compacted";
+  | "compacted"
+  | "commonName";
 
 /** These share their status codes with other errors. */
 const messages: readonly (readonly [RegExp, FailureCause])[] = [
@@ -17,6 +18,7 @@ const messages: readonly (readonly [RegExp, FailureCause])[] = [
   [/^request is too large$|^grpc: received message larger than max/, "tooLarge"],
   [/^requested lease not found$/, "leaseEnded"],
   [/^mvcc: required revision has been compacted$/, "compacted"],
+  [/^CommonName of client sending a request against gateway/, "commonName"],
 ];
 
 export function causeOf(error: unknown): FailureCause | undefined {

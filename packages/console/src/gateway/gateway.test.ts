@@ -32,6 +32,16 @@ test.each([
   await expect(api.write("kv/put", {}, { timeoutMs: 50 })).rejects.toMatchObject(error);
 });
 
+test.each([
+  ["text/plain; charset=utf-8", "the reason\n", "the reason"],
+  ["text/plain", "x".repeat(5000), "x".repeat(1000)],
+  ["text/plain", "", "HTTP status 400"],
+  ["text/html", "<h1>Bad Request</h1>", "HTTP status 400"],
+])("a refusal of the type %s gives its reason if it is plain text (%#)", async (type, body, message) => {
+  const api = await apiOf((_, response) => response.writeHead(400, { "content-type": type }).end(body));
+  await expect(api.get("a")).rejects.toMatchObject({ code: Code.invalidArgument, message });
+});
+
 test("an abandoned write has an unknown outcome", async () => {
   const api = await apiOf(() => api.abandonWrites());
   await expect(api.write("kv/put")).rejects.toMatchObject({ outcome: "unknown" });

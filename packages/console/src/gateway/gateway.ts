@@ -48,6 +48,7 @@ interface Failure {
 
 /** Above the 7 s after which a member with default settings fails a request itself, and says why. */
 const defaultTimeoutMs = 10_000;
+const plainMessageLengthMax = 1000;
 
 export class Gateway {
   readonly #base: string;
@@ -110,7 +111,7 @@ export class Gateway {
       const request = body === undefined ? {} : { method: "POST", body };
       const url = new URL(path, this.#base);
       const response = await fetch(url, { ...request, headers, signal: deadline.signal, cache: "no-store" });
-      if (!response.ok || response.body === null) throw this.#failed(failureIn(await response.text()), response.status);
+      if (!response.ok || response.body === null) throw this.#failed(await failureIn(response), response.status);
       const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
       for (let part = await reader.read(); !part.done; part = await reader.read()) {
         deadline.set(mayIdle ? undefined : timeoutMs);
@@ -157,11 +158,14 @@ async function whole<Result>(parts: AsyncIterable<string>): Promise<Result> {
   }
 }
 
-function failureIn(text: string): Failure {
+/** The gateway's errors are JSON. The HTTP server in front of it gives its reasons as plain text. */
+async function failureIn(response: Response): Promise<Failure> {
+  const text = (await response.text()).trim();
   try {
     return (JSON.parse(text) as Failure | null) ?? {};
   } catch {
-    return {};
+    const isPlain = response.headers.get("content-type")?.startsWith("text/plain") === true;
+    return isPlain && text !== "" ? { message: text.slice(0, plainMessageLengthMax) } : {};
   }
 }
 

@@ -54,7 +54,7 @@ export function App(): JSX.Element {
         <Outcomes />
       </div>
       {access.kind === "signed-out" ? (
-        <SignIn isExpired={access.expired} />
+        <SignIn reason={access.reason} />
       ) : access.kind === "unknown" ? (
         <Connecting />
       ) : (

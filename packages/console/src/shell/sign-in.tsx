@@ -7,9 +7,10 @@ import { MembersTable } from "../cluster/members-table.js";
 import { useConsole, useWords } from "../context.js";
 import { messageOf } from "../gateway/gateway.js";
 import { Notice } from "../parts/notice.js";
+import type { SignedOutReason } from "../session.js";
 
 /** The password goes to the member and is forgotten; the token that comes back lives as long as the page. */
-export function SignIn({ isExpired }: { readonly isExpired: boolean }): JSX.Element {
+export function SignIn({ reason }: { readonly reason: SignedOutReason | undefined }): JSX.Element {
   const words = useWords();
   const { api, session } = useConsole();
   const { cluster, findings } = useCell(session.health.state);
@@ -35,7 +36,8 @@ export function SignIn({ isExpired }: { readonly isExpired: boolean }): JSX.Elem
         }}
       >
         <h1>{words.signIn}</h1>
-        <p>{isExpired ? words.signInAgain : words.signInWhy}</p>
+        <p>{reason === "expired" ? words.signInAgain : words.signInWhy}</p>
+        {reason === "commonName" && <Notice kind="bad">{words.advice.commonName}</Notice>}
         {api.isLeaderless && <Notice kind="past">{words.signInNeedsQuorum}</Notice>}
         <label class="field">
           <span>{words.user}</span>
@@ -46,7 +48,7 @@ export function SignIn({ isExpired }: { readonly isExpired: boolean }): JSX.Elem
           <input name="password" type="password" autocomplete="current-password" />
         </label>
         {error !== undefined && <Notice kind="bad">{messageOf(error)}</Notice>}
-        <button type="submit" class="button primary" disabled={isWaiting}>
+        <button type="submit" class="button primary" disabled={isWaiting || reason === "commonName"}>
           {words.signIn}
         </button>
       </form>

@@ -1,0 +1,73 @@
+/** The console of a cluster that was secured as docs/operations/security.md says, with that page's commands. Needs Chromium. */
+
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { Page } from "../../harness/kubernetes/page.js";
+import { Member } from "../../harness/member.js";
+import { freePort } from "../../harness/ports.js";
+import { startChromium } from "../../harness/programs/chromium.js";
+import { repository } from "../../harness/repository.js";
+import { hindrances } from "./desk.js";
+
+const manual = new Page("docs/operations/security.md");
+
+test("the console says why root.crt is refused, and signs in with console.crt", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "etcd-console-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const env = { PATH: `${repository}/bin:${process.env.PATH}` };
+  const run = (script, variables = {}) =>
+    execFileSync("bash", ["-ec", script], { cwd: directory, env: { ...env, ...variables }, stdio: "pipe" });
+  run(manual.block("issue root", { "/etc/etcd": directory }) + manual.block("issue m1-server"));
+  const member = await Member.start({
+    name: "m1",
+    command: [process.execPath, join(repository, "bin/etcd")],
+    tls: { certificate: `${directory}/m1-server.crt`, key: `${directory}/m1-server.key` },
+    flags: ["--memory", "--client-cert-auth", `--trusted-ca-file=${directory}/ca.crt`],
+  });
+  onTestFinished(() => member.close());
+  run(`etcdctl put greeting hello\n${manual.block("etcdctl auth enable")}`, {
+    ...{ ETCDCTL_ENDPOINTS: `https://${member.endpoint}`, ETCDCTL_CACERT: "ca.crt" },
+    ...{ ETCDCTL_CERT: "root.crt", ETCDCTL_KEY: "root.key", ETCDCTL_COMMAND_TIMEOUT: "1m" },
+  });
+
+  const address = `127.0.0.1:${await freePort()}`;
+  const serve = async (name) => {
+    const words = {
+      "/etc/etcd/console": `/etc/etcd/${name}`,
+      "/etc/etcd": directory,
+      "127.0.0.1:2379": member.endpoint,
+    };
+    const command = `exec ${manual.block("etcd console", words).trim()} --listen-addr=${address}`;
+    const child = spawn("bash", ["-c", command], { env });
+    onTestFinished(() => void child.kill());
+    let log = "";
+    child.stderr.on("data", (text) => (log += text));
+    await expect.poll(() => log, { timeout: 60_000 }).toContain("the console is ready");
+    return child;
+  };
+  const browser = await startChromium();
+  onTestFinished(() => browser.close());
+  const page = await browser.newPage();
+
+  const withRoot = await serve("root");
+  await page.goto(`http://${address}/console/`);
+  await page.getByRole("alert").getByText("a certificate without a common name").waitFor();
+  const button = page.getByRole("button", { name: "Sign in" });
+  expect(await button.isDisabled()).toBe(true);
+  expect(await hindrances(page)).toEqual([]);
+  if (process.env.CONSOLE_SCREENSHOTS)
+    await page.screenshot({ path: `${process.env.CONSOLE_SCREENSHOTS}/common-name.png` });
+  withRoot.kill();
+  await once(withRoot, "exit");
+
+  // The open page notices the other certificate.
+  await serve("console");
+  await page.getByLabel("User").fill("root");
+  await page.getByLabel("Password").fill("change-this-password");
+  await button.click();
+  await page.getByText("greeting").first().waitFor();
+});
