@@ -11,9 +11,18 @@ export function memoryBytes(): number {
 
 /** First address of this host that others can reach; undefined when there is none. */
 export function defaultHost(): string | undefined {
-  for (const addresses of Object.values(networkInterfaces())) {
+  for (const addresses of Object.values(knownInterfaces())) {
     const found = addresses?.find((address) => !address.internal && address.family === "IPv4");
     if (found !== undefined) return found.address;
   }
   return undefined;
+}
+
+/** Listing them needs a netlink socket, which systemd's `RestrictAddressFamilies=` often forbids. etcd also goes on without. */
+function knownInterfaces(): ReturnType<typeof networkInterfaces> {
+  try {
+    return networkInterfaces();
+  } catch {
+    return {};
+  }
 }

@@ -13,3 +13,10 @@ test("the default host is the first IPv4 address that others can reach", () => {
   vi.mocked(networkInterfaces).mockReturnValueOnce({ lo, eth0 }).mockReturnValueOnce({ lo });
   expect([defaultHost(), defaultHost()]).toEqual(["192.0.2.1", undefined]);
 });
+
+test("there is no default host where the interfaces may not be listed", () => {
+  vi.mocked(networkInterfaces).mockImplementationOnce(() => {
+    throw new Error("uv_interface_addresses returned Unknown system error 97");
+  });
+  expect(defaultHost()).toBeUndefined();
+});
