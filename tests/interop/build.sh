@@ -12,6 +12,7 @@
 #   build.sh otlp         besides, the OpenTelemetry collector's receiver of traces, of otlp/go.mod: otlp
 #   build.sh proxies      besides, Debian's haproxy and nginx: proxies/
 #   build.sh containerd   besides, Debian's containerd, runc, network plugins and nft, for a kubelet: containerd/
+#   build.sh containerd-1.7  besides, Debian 13's containerd, which can pin images: containerd-1.7/
 #   build.sh chromium     besides, Debian's browser for the tests of the console; installed, so it needs root
 #   build.sh fuse         besides, the file system with a bad sector: bad-sector; installs libfuse, so it needs root
 set -eu
@@ -92,6 +93,26 @@ unpack_containerd() {
   find "$work/root" -name 'lib*.so.*' -exec cp -P {} "$work/libraries/" \;
   mv "$work/libraries" "$work/root/"
   mv "$work/root" "$bin/containerd"
+  rm -rf "$work"
+}
+
+# apt keeps the index of that release in a directory of its own.
+unpack_later_containerd() {
+  if [ -d "$bin/containerd-1.7" ]; then
+    return
+  fi
+  work=$(mktemp -d)
+  trap 'rm -rf "$work"' EXIT
+  (
+    cd "$work"
+    mkdir -p lists/partial empty
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian trixie main" >sources.list
+    set -- -o "Dir::State=$work" -o "Dir::Cache=$work" -o "Dir::Etc::SourceList=$work/sources.list" -o "Dir::Etc::SourceParts=$work/empty"
+    apt-get "$@" update >/dev/null
+    apt-get "$@" download containerd/trixie >/dev/null
+    dpkg-deb --extract ./*.deb root
+  )
+  mv "$work/root/usr/bin" "$bin/containerd-1.7"
   rm -rf "$work"
 }
 
@@ -179,6 +200,7 @@ for part in "$@"; do
   debian) unpack_debian ;;
   proxies) unpack_proxies ;;
   containerd) unpack_containerd ;;
+  containerd-1.7) unpack_later_containerd ;;
   chromium) install_chromium ;;
   fuse) build_fuse ;;
   3.6)

@@ -12,7 +12,7 @@ export async function useDoctor(cluster: Cluster): Promise<void> {
 
 /** A test machine's disk may really be slow. */
 export async function expectHealthy(machine: Machine): Promise<void> {
-  const { output } = await machine.attempt(page.block("in_image etcdctl doctor"));
+  const { output } = await machine.attempt(page.block("in_image etcdctl doctor\n"));
   for (const check of ["quorum", "versions", "certificates"])
     assert.match(output, new RegExp(`^\\[ok\\] +${check}:`, "m"));
   assert.doesNotMatch(output, /^\[(warning|critical)\] +(?!disk| )/m);

@@ -175,7 +175,12 @@ export class Cluster {
   async #equip(machine: Machine): Promise<void> {
     for (const image of [pauseImage, goImage, ...controlPlaneImages(firstVersion)])
       await machine.load(archiveOf(image));
-    await machine.load(this.image.file, `ln -sf "${this.image.file}" .\n${page.block("images import")}`);
+    await this.prepare(machine);
+  }
+
+  /** Follows the page up to the creation of a cluster. */
+  async prepare(machine: Machine): Promise<void> {
+    await machine.load(this.image.file, `ln -sf "${this.image.file}" .\n${page.block("pinned=pinned")}`);
     machine.write(".bashrc", page.block("in_image()"));
   }
 }

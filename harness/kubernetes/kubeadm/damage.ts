@@ -28,7 +28,7 @@ export async function repair(cluster: Cluster): Promise<void> {
       // This reads every row.
       await assert.rejects(machine.withClient((client) => client.maintenance.hashKv()));
       await expectQuarantine(machine);
-      const report = await (cluster.others(machine)[0] as Machine).attempt(page.block("in_image etcdctl doctor"));
+      const report = await (cluster.others(machine)[0] as Machine).attempt(page.block("in_image etcdctl doctor\n"));
       assert.match(report.output, new RegExp(`${machine.name} .*quarantined`));
     });
     await waitForRepair(machine);

@@ -14,6 +14,9 @@ export const firstVersion = "1.34.0";
 export const pauseImage = "registry.k8s.io/pause:3.10.1";
 export const goImage = "registry.k8s.io/etcd:3.6.5-0";
 
+/** The programs of a containerd that can pin images. */
+export const containerdPrograms: string = join(foreignPrograms, "containerd-1.7");
+
 const components = ["kube-apiserver", "kube-controller-manager", "kube-scheduler"];
 const directory = join(foreignPrograms, "kubeadm-images");
 
@@ -31,7 +34,7 @@ export function archiveOf(image: string): string {
 
 /** Writes into tests/interop/bin what is not there yet. */
 export async function prepareImages(): Promise<void> {
-  execFileSync("sh", [join(repository, "tests/interop/build.sh"), "3.6"], { stdio: "inherit" });
+  execFileSync("sh", [join(repository, "tests/interop/build.sh"), "3.6", "containerd-1.7"], { stdio: "inherit" });
   await prepareKubelet();
   mkdirSync(directory, { recursive: true });
   for (const version of [firstVersion, kubernetesVersion]) {

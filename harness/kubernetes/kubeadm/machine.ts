@@ -2,12 +2,13 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { appendFileSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { EtcdClient } from "@etcd-ts/client";
 import { nodePrograms, type Outcome, patienceMs } from "../node/node.js";
 import { debianRoot } from "../node/runtime.js";
 import { clientAt } from "../node/writer.js";
+import { containerdPrograms } from "./images.js";
 
 export class Machine {
   readonly name: string;
@@ -23,7 +24,8 @@ export class Machine {
     this.address = `10.0.0.${ordinal}`;
     this.directory = join(parent, this.name);
     this.logDirectory = join(parent, "logs", this.name);
-    const programs = [join(this.directory, "bin"), nodePrograms, `${debianRoot}/usr/bin`, `${debianRoot}/usr/sbin`];
+    const debian = [containerdPrograms, `${debianRoot}/usr/bin`, `${debianRoot}/usr/sbin`];
+    const programs = [join(this.directory, "bin"), nodePrograms, ...debian];
     this.environment = {
       PATH: [...programs, "/usr/sbin:/usr/bin:/sbin:/bin"].join(":"),
       LD_LIBRARY_PATH: join(debianRoot, "libraries"),
@@ -90,6 +92,12 @@ export class Machine {
     if (existsSync(record)) return;
     await this.run(script);
     writeFileSync(record, file);
+  }
+
+  /** Makes `load` import every archive again. */
+  forgetImports(): void {
+    for (const name of readdirSync(this.directory))
+      if (name.startsWith("imported-")) rmSync(join(this.directory, name));
   }
 
   /** The image in the manifest of a static pod, if there is one. */

@@ -50,7 +50,7 @@ export async function moveBack(cluster: Cluster): Promise<void> {
 
 export async function toEtcdTs(cluster: Cluster, machine: Machine): Promise<void> {
   await cluster.step(`${machine.name} moves to etcd-ts`, cluster.others(machine), () =>
-    machine.run(page.block("image: $image|")),
+    machine.run(page.block("waiting for etcd-ts")),
   );
   assert.equal(machine.imageOf("etcd"), cluster.image.name);
 }

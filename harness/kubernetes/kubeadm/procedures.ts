@@ -3,6 +3,7 @@
 import { renewCertificates, resetLeader, useConsole, useDoctor } from "./administration.js";
 import type { Procedure } from "./cluster.js";
 import { repair, repairSlowly } from "./damage.js";
+import { collectImages, useLoneMember } from "./lone-kubelet.js";
 import { move, moveBack } from "./move.js";
 import { restoreToTime } from "./point-in-time.js";
 import { moveSingle } from "./single.js";
@@ -10,6 +11,8 @@ import { restoreSnapshots } from "./snapshot.js";
 import { failUpgrade, restoreCopy, upgrade } from "./upgrade.js";
 
 export const procedures: Readonly<Record<string, Procedure>> = {
+  "pinned-image": collectImages,
+  "lone-member": useLoneMember,
   init: (cluster) => cluster.create({ size: 3, etcd: "etcd-ts" }),
   doctor: useDoctor,
   console: useConsole,
