@@ -62,6 +62,8 @@ async function follow(pages: readonly string[]): Promise<string> {
       .replaceAll("/opt/etcd-ts", repository)
       .replaceAll("/usr/bin/etcd", join(foreignPrograms, "server"))
       .replace(/\/(etc|var\/lib)\//g, `${root}/$1/`)
+      // A slow disk makes doctor warn.
+      .replace(/^etcdctl doctor$/m, "$& || test $? = 1")
       .replaceAll("2379", String(client))
       .replaceAll("2380", String(peer));
   for (const directory of ["bin", "var/lib", "opt/deploy"]) mkdirSync(join(root, directory), { recursive: true });

@@ -12,16 +12,21 @@ import { runUnderSystemd } from "../../harness/operate/systemd-machine.js";
 import { foreignPrograms, repository } from "../../harness/repository.js";
 import type { SoakResult } from "../soak.js";
 
+/** A slow disk makes doctor warn too, so only its findings about members count. */
+const doctorOfMembers = `test -z "$(etcdctl doctor | grep ' members: ')"`;
+
 function blocks(name: string): string[] {
   const text = readFileSync(join(repository, "docs/operations", name), "utf8");
-  return [...text.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block = ""]) => block);
+  return [...text.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block = ""]) =>
+    block.replace(/^etcdctl doctor$/m, () => doctorOfMembers),
+  );
 }
 
 const page = (name: string): string => blocks(name).join("\n");
 
-/** The commands for one machine, once for each of three members. Each has its own unit, files and loopback address. */
-function onEachMember(commands = ""): string {
-  const own = (n: number): string =>
+/** The commands for one machine, for a member that has its own unit, files and loopback address. */
+function onMember(n: number, commands: string): string {
+  return (
     commands
       .replace(/127\.0\.0\.1|(?<=address=)10\.0\.0\.1/g, `127.0.0.${n}`)
       .replace(/\bm1\b/g, `m${n}`)
@@ -29,14 +34,14 @@ function onEachMember(commands = ""): string {
       // One script starts all founders, so it must not wait for the first.
       .replace("enable --now", "$& --no-block")
       // Every connection over loopback comes from this address, which a peer's certificate must name.
-      .replace("peer-ca IP:", "$&127.0.0.1,IP:");
-  return [1, 2, 3].map(own).join("\n");
+      .replace("peer-ca IP:", "$&127.0.0.1,IP:")
+  );
 }
 
-/** Forms a cluster of three, secures it while it runs, and replaces a member under the new settings. */
-function securedCluster(): string {
+const onEachMember = (commands = ""): string => [1, 2, 3].map((n) => onMember(n, commands)).join("\n");
+
+function clusterOfThree(): string {
   const [token, readToken, start, check] = blocks("cluster.md");
-  const [authorities, ...steps] = blocks("security.md");
   return `systemctl stop etcd
   for n in 1 2 3; do
     sed -E "s,(lib/|default/|StateDirectory=|LogsDirectory=)etcd.*,\\1etcd$n," /opt/etcd-ts/deploy/etcd.service >/etc/systemd/system/etcd$n.service
@@ -44,7 +49,13 @@ function securedCluster(): string {
 ${token}
 ${[readToken, start].map(onEachMember).join("\n")}
   systemctl start etcd1 etcd2 etcd3
-${check?.replace("etcdctl doctor", "$& || test $? = 1")}
+${check}`.replaceAll("10.0.0.", "127.0.0.");
+}
+
+/** Forms a cluster of three, secures it while it runs, and replaces a member under the new settings. */
+function securedCluster(): string {
+  const [authorities, ...steps] = blocks("security.md");
+  return `${clusterOfThree()}
 ${authorities}
 ${steps.slice(0, -1).map(onEachMember).join("\n")}
 ${steps.at(-1)}
@@ -52,7 +63,30 @@ ${steps.at(-1)}
   mv /var/lib/private/etcd3 /var/lib/private/etcd3.old
   systemctl start etcd3
   until test "$(etcdctl member list | grep --count 'started, m., https://.*false$')" = 3; do sleep 1; done
-  test "$(etcdctl get greeting --print-value-only)" = hello`.replaceAll("10.0.0.", "127.0.0.");
+  test "$(etcdctl get greeting --print-value-only)" = hello`;
+}
+
+/** The certificates of m2 and m3 lack the address that they connect from. The page's check must notice that after m1. */
+function wrongPeerCertificates(): string {
+  const [authorities, certificates, keys, clientPort, peerPort = ""] = blocks("security.md");
+  return `${clusterOfThree()}
+${authorities}
+${onEachMember(certificates).replaceAll("peer-ca IP:127.0.0.1,", "peer-ca ")}
+${[keys, clientPort].map(onEachMember).join("\n")}
+${onMember(1, peerPort).replace(doctorOfMembers, () => `if ${doctorOfMembers}; then exit 1; fi`)}
+  grep "rejected connection on peer endpoint.*certificate is valid for 127.0.0.2, not 127.0.0.1" <(journalctl --unit=etcd1)
+  etcdctl put still serving`;
+}
+
+/** `setUp` turns authentication on. Afterwards only the new password may work, and the member must have its former settings. */
+function lostPassword(setUp: string): string {
+  return `${setUp}
+  export ETCDCTL_USER=root:change-this-password
+  cp /etc/default/etcd /root/settings
+${blocks("../incidents/root-password.md").join("\n").replace("user passwd root", "$& --interactive=false <<<new")}
+  cmp /etc/default/etcd /root/settings
+  if etcdctl get greeting; then exit 1; fi
+  test "$(ETCDCTL_USER=root:new etcdctl get greeting --print-value-only)" = hello`;
 }
 
 /** A restore that left the old data in place would still serve: a key from after the snapshot tells the two apart. */
@@ -81,6 +115,17 @@ const withoutNotifyModule = `
   timeout 60 systemctl restart etcd
   systemctl is-active etcd`;
 
+/** Usual hardening, changed as move.md says. A default advertised URL makes the member list the network interfaces. */
+const hardened = `
+  mkdir --parents /etc/systemd/system/etcd.service.d
+  printf '%s\\n' [Service] SystemCallFilter=@system-service 'SystemCallFilter=~@privileged @resources' SystemCallErrorNumber=EPERM \\
+    'RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX' NoExecPaths=/ 'ExecPaths=/opt/etcd-ts /usr/bin /usr/lib /usr/local/bin' \\
+    LockPersonality=yes ProcSubset=pid ProtectProc=invisible CapabilityBoundingSet= Restart=no >/etc/systemd/system/etcd.service.d/hardening.conf
+  sed --in-place '/PEER_URLS\\|INITIAL_CLUSTER/d' /etc/default/etcd
+  echo ETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380 >>/etc/default/etcd
+  systemctl daemon-reload
+  ${writableDirectories}`;
+
 /** What follows install.md, by name. */
 const recipes: Readonly<Record<string, () => string>> = {
   restore: restoring,
@@ -89,7 +134,11 @@ const recipes: Readonly<Record<string, () => string>> = {
   move: () => page("move.md").replaceAll("/usr/bin/etcd", "/opt/go-etcd"),
   certificates: () => page("security.md"),
   cluster: securedCluster,
+  "peer-check": wrongPeerCertificates,
+  password: () => lostPassword(blocks("security.md").at(-1) ?? ""),
+  "password-tls": () => lostPassword(page("security.md")),
   directories: () => writableDirectories,
+  hardened: () => hardened,
   notify: () => withoutNotifyModule,
 };
 
