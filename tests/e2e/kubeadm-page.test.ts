@@ -10,7 +10,10 @@ test("the kubeadm page has exactly one code block for each text that a procedure
   const directory = join(repository, "harness/kubernetes/kubeadm");
   const source = readdirSync(directory).map((name) => readFileSync(join(directory, name), "utf8"));
   const readers = source.filter((text) => /\bpage\b.*"\.\/cluster\.js"|\/kubeadm\.md"/.test(text));
-  const texts = readers.join().match(/(?<=\bpage\.block\(\s*)"[^"]+"/g).map((literal) => JSON.parse(literal));
+  const texts = readers
+    .join()
+    .match(/(?<=\bpage\.block\(\s*)"[^"]+"/g)
+    .map((literal) => JSON.parse(literal));
   const page = new Page("docs/operations/kubeadm.md");
   expect(texts).toContain("kubeadm join");
   for (const text of texts) expect(page.block(text)).toContain(text);
