@@ -82,9 +82,9 @@ ${onMember(1, peerPort).replace(doctorOfMembers, () => `if ${doctorOfMembers}; t
 function lostPassword(setUp: string): string {
   return `${setUp}
   export ETCDCTL_USER=root:change-this-password
-  cp /etc/default/etcd /root/settings
+  cp /etc/default/etcd /run/settings
 ${blocks("../incidents/root-password.md").join("\n").replace("user passwd root", "$& --interactive=false <<<new")}
-  cmp /etc/default/etcd /root/settings
+  cmp /etc/default/etcd /run/settings
   if etcdctl get greeting; then exit 1; fi
   test "$(ETCDCTL_USER=root:new etcdctl get greeting --print-value-only)" = hello`;
 }
