@@ -171,6 +171,40 @@ describe("learners", () => {
     expect({ isDisputed: data.isDisputed, alarmed }).toEqual({ isDisputed: true, alarmed: [] });
   });
 
+  test.each(["checkAll", "checkCompactions"])("the only voter reports a dispute that %s finds", async (check) => {
+    const reported: bigint[] = [];
+    const reportOutvoted = async (id) => reported.push(id) > 0;
+    const options = { member, peerHashes: async () => peers[10], reportOutvoted, allEveryMs: 0, compactionsEveryMs: 0 };
+    monitor = new CorruptionMonitor(options);
+    compactions = [hash(10)];
+    setCluster("+88", 10);
+    monitor.start();
+    await monitor[check]();
+    for (const learners of ["+88", "+7-", "+--"]) {
+      setCluster(learners, 10);
+      await runTimers(12);
+      expect({ isDisputed: data.isDisputed, reported, alarmed }).toEqual({
+        isDisputed: true,
+        reported: [],
+        alarmed: [],
+      });
+    }
+    setCluster("+77", 10);
+    await runTimers(12);
+    expect(data.state).toBe("confirmed");
+  });
+
+  test("the only voter's dispute ends when its learners are removed", async () => {
+    data.doubt({ isDisputed: true });
+    setCluster("+8", 10);
+    monitor.start();
+    await runTimers(12);
+    expect(data.isDisputed).toBe(true);
+    setCluster("", 10);
+    await runTimers(12);
+    expect(data.state).toBe("confirmed");
+  });
+
   test("a start does not wait for a learner", async () => {
     setCluster("77+7", 10);
     const asked: bigint[] = [];
@@ -209,10 +243,11 @@ describe("before serving", () => {
     expect(finding).toMatch("differ from those of the majority");
   });
 
-  test("a learner is outvoted by the only voter", async () => {
+  test("a learner that differs from the only voter starts, and reports a dispute", async () => {
     setCluster("8", 10);
     learnerIds = [self];
-    expect(await monitor.checkInitially()).toMatch("found data inconsistency with peers");
+    expect(await monitor.checkInitially()).toBeUndefined();
+    expect(data.isDisputed).toBe(true);
   });
 
   test("members that have compacted at another revision have no vote", async () => {

@@ -11,6 +11,7 @@
  *   takes
  *   no writes until an operator has cleared it.
  * - No alarm is raised for a learner or by one, and no start waits for a learner.
+ * - A sole voter that differs from a learner only reports the dispute, because nothing shows which of them is right.
  *  Source: etcd server/etcdserver/corrupt.go.
  */
 
@@ -209,6 +210,8 @@ export class CorruptionMonitor {
     const { clock, membership } = this.#member;
     for (const deadline = clock.now() + undecidedMsMax; this.#leads; ) {
       const { wrong, isSplit } = judge(ballots, membership.members());
+      const differs = [...ballots.values()].some(({ opinion }) => opinion !== own.hash && opinion !== "damaged");
+      if (differs && this.#hasSoleVoter) this.#data.doubt({ isDisputed: true });
       if (wrong !== undefined || !isSplit) return wrong ?? [];
       const missing = this.#voters().filter((id) => !ballots.has(id));
       if (missing.length === 0 || clock.now() >= deadline) {
@@ -278,8 +281,13 @@ export class CorruptionMonitor {
     const own = ballots.get(memberId)?.opinion;
     const others = [...ballots].filter(([id, { opinion }]) => id !== memberId && opinion !== "damaged");
     const differing = others.filter(([, { opinion }]) => opinion !== own).map(([id]) => id.toString(16));
-    // Data that equal confirmed data are as good as a copy of them.
-    const isVouchedFor = differing.length === 0 && others.some(([, { standing }]) => standing?.state === "confirmed");
+    const { keepsOtherVersion } = this.#data.standing;
+    // Data that equal confirmed data are as good as a copy of them. But a sole voter has confirmed itself, which does not
+    // disprove a version that is kept.
+    const isVouchedFor =
+      differing.length === 0 &&
+      others.some(([, { standing }]) => standing?.state === "confirmed") &&
+      !(keepsOtherVersion && this.#hasSoleVoter);
     if (wrong !== undefined || isVouchedFor) {
       this.#alarm = "none";
       this.#member.logger.log("info", "initial corruption checking passed; no corruption", {
@@ -291,7 +299,7 @@ export class CorruptionMonitor {
     const hasAllVoters = this.#voters().every((id) => ballots.has(id));
     const isComplete = this.#peers().every((id) => ballots.has(id));
     this.#data.doubt({ isDisputed: differing.length > 0 || (isComplete ? false : undefined) });
-    const hasTwoVersions = isSplit || this.#data.standing.keepsOtherVersion;
+    const hasTwoVersions = isSplit || (keepsOtherVersion && !this.#hasSoleVoter);
     if (hasTwoVersions && hasAllVoters && this.#accuses && this.#alarm === "none") this.#alarm = "due";
     if (this.#data.isDisputed) this.#member.logger.log("error", disputed, { revision, "differing-members": differing });
     return "undecided";
@@ -373,11 +381,15 @@ export class CorruptionMonitor {
     return this.#member.quarantine.data;
   }
 
-  /** No key was ever stored, or this member is the only voter and so its own majority. */
+  /** No key was ever stored, or this member is the only voter. A dispute lasts for as long as there are other members. */
   #needsNoPeer(): boolean {
     const { memberId, mvcc } = this.#member;
-    const isEmpty = mvcc.currentRevision() <= 1 && !this.#data.isDisputed;
-    return isEmpty || this.#voters().every((id) => id === memberId);
+    if (this.#data.isDisputed) return this.#peers().length === 0;
+    return mvcc.currentRevision() <= 1 || this.#voters().every((id) => id === memberId);
+  }
+
+  get #hasSoleVoter(): boolean {
+    return this.#voters().length === 1;
   }
 
   #peers(): readonly bigint[] {

@@ -36,7 +36,11 @@ test.each<[string, string, string | undefined]>([
   ["nor beside a learner that differs", "7 7=1 8L", undefined],
   ["nor beside a silent learner", "7 7=1 -L", undefined],
   ["a learner adds no vote", "7 8 7L", undefined],
-  ["the only voter outvotes its learner", "7 8L", "2"],
+  ["the only voter does not outvote its learner", "7 8L", undefined],
+  ["nor two that agree", "7 8L 8L", undefined],
+  ["nor one of two, since the other has its data from it", "7 7L 8L", undefined],
+  ["the only voter's version wins once all learners have it", "7 7L 7L", ""],
+  ["two voters outvote any number of learners", "7 7 8L 8L 8L", "3,4,5"],
   ["no voter with data is no majority", "x x 7L", undefined],
 ])("%s: %s", (_name, cluster, wrong) => {
   expect(wrongIn(cluster)).toBe(wrong);

@@ -4,7 +4,7 @@
  *
  * - Each voter has one vote, also while it does not respond. One that reports its data as damaged has none.
  * - Voters whose data were copied from each other while unconfirmed have one vote together.
- * - Among several voters, a single vote decides only when it is known to be the only version that is left.
+ * - A single vote decides only when it is known to be the only version that is left. So a sole voter outvotes no learner.
  * - Learners are judged but do not vote.
  */
 
@@ -48,9 +48,7 @@ export function judge(ballots: ReadonlyMap<bigint, Ballot>, members: readonly Vo
   const isOnlyVersion =
     wrong.length === 0 &&
     members.every(({ id }) => ballots.has(id) && ballots.get(id)?.standing?.keepsOtherVersion !== true);
-  return majority.votes > 1 || voters.length === 1 || isOnlyVersion
-    ? { wrong, votes: majority.votes, isSplit }
-    : undecided;
+  return majority.votes > 1 || isOnlyVersion ? { wrong, votes: majority.votes, isSplit } : undecided;
 }
 
 /** The number of groups, where members that name each other or the same third are one group. */

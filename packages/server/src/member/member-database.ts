@@ -142,15 +142,17 @@ export class MemberDatabase {
     const index = message.snapshot?.metadata.index ?? 0;
     if (index === 0) throw new SnapshotRefusedError("the message has no snapshot");
     const offer = (): boolean => this.#ports.consensus.offerSnapshot(message);
-    const { data, mvcc } = this.#parts;
-    const isCompared = standing?.state !== "confirmed" && data.state !== "damaged";
+    const { data, membership, mvcc } = this.#parts;
+    // A sole voter confirms its own data, so they count as unconfirmed where this member has another version.
+    const isFromSoleVoter = membership.members().every(({ id, isLearner }) => isLearner || id === message.from);
+    const isCompared = (isFromSoleVoter || standing?.state !== "confirmed") && data.state !== "damaged";
     const observer = isCompared ? new VersionComparison(() => this.backend, mvcc.currentRevision()) : undefined;
-    const recordState = (directory: string): Promise<void> =>
-      data.recordCopy(
-        directory,
-        { id: message.from, standing },
-        { hasKeys: mvcc.currentRevision() > 1, differs: observer?.differs === true },
-      );
+    const recordState = (directory: string): Promise<void> => {
+      const differs = observer?.differs === true;
+      const isDoubted = isFromSoleVoter && (differs || data.isDisputed);
+      const source = { id: message.from, standing: isDoubted ? undefined : standing };
+      return data.recordCopy(directory, source, { hasKeys: mvcc.currentRevision() > 1, differs });
+    };
     await this.installer.receive(body, { term: message.term, index, observer, recordState, offer });
   }
 

@@ -1,4 +1,5 @@
 import { expect, test, vi } from "vitest";
+import { headersTo, outvotedPath, revisionHeader } from "./protocol.js";
 import { RepairService } from "./repair-service.js";
 
 test.each([
@@ -11,4 +12,25 @@ test.each([
   const service = new RepairService({ local, member, network: { post } });
   expect(await service.reportOutvoted(2n, 5)).toBe(expected);
   expect(post.mock.calls.map(([{ url }]) => new URL(url).hostname)).toEqual(["a", "b"]);
+});
+
+test.each([
+  [1, "doubt"],
+  [2, "outvoted"],
+])("a learner that is reported as outvoted beside %i voters calls %s", async (voterCount, expected) => {
+  const calls: string[] = [];
+  const members = [1n, 2n, 3n].map((id) => ({ id, isLearner: id > voterCount }));
+  const data = { doubt: () => calls.push("doubt"), settled: async () => {} };
+  const quarantine = { data, outvoted: () => calls.push("outvoted") };
+  const member = { memberId: 3n, quarantine, membership: { members: () => members } };
+  const local = { memberId: 3n, clusterId: 9n, peerUrls: () => [] };
+  const headers = { ...headersTo({ ...local, memberId: 1n }, 3n), [revisionHeader]: "5" };
+  const lowerCase = Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]));
+  new RepairService({ local, member }).handle({
+    method: "POST",
+    target: outvotedPath,
+    headers: lowerCase,
+    respond() {},
+  });
+  expect(calls).toEqual([expected]);
 });

@@ -105,9 +105,11 @@ export class RepairService {
     if (path === requestPath) return void this.#sender.handle(request, peer);
     const revision = numberIn(request, revisionHeader);
     if (revision === undefined) return [400, "malformed request"];
-    member.quarantine.outvoted(
-      `member ${hexId(from)} found that its data at revision ${revision} differ from those of the majority`,
-    );
+    const finding = `member ${hexId(from)} found that its data at revision ${revision} differ from those of the majority`;
+    // Releases up to 1.3 take a sole voter for a majority.
+    const hasSoleVoter = member.membership.members().filter(({ isLearner }) => !isLearner).length === 1;
+    if (hasSoleVoter) member.quarantine.data.doubt({ isDisputed: true });
+    else member.quarantine.outvoted(finding);
     void member.quarantine.data.settled().then(() => request.respond(Status.done, {}, ""));
     return undefined;
   }
