@@ -91,7 +91,7 @@ restore:
   identitySecret: ""
 
 # Kubernetes does not let these change later. The size must be at least twice the quota, which is 2 GiB by default.
-# The advised size is 2.5 times the quota, and 1 GB more.
+# The advised size is 3 times the quota, and 1 GB more.
 persistence:
   size: 10Gi
   storageClassName: ""

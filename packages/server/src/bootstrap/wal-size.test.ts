@@ -14,7 +14,7 @@ function fit(diskMegabytes: number | undefined, flags: object = {}) {
     dataDir: "/data/etcd",
     maxRequestBytes: 1.5 * megabyte,
     maxWals: 5,
-    quotaBackendBytes: 24 * megabyte,
+    quotaBackendBytes: 16 * megabyte,
     walDir: undefined,
     ...flags,
   };
@@ -47,8 +47,9 @@ test("a disk that cannot hold the quota and the WAL is reported", () => {
   expect(fit(1000, { quotaBackendBytes: 800 * megabyte }).warns).toBe(true);
 });
 
-test("the check allows for partly filled pages and for large requests", () => {
-  expect(fit(1000, { quotaBackendBytes: 700 * megabyte }).warns).toBe(true);
+test("the check allows for partly filled pages, for deleted rows and for large requests", () => {
+  expect(fit(1000, { quotaBackendBytes: 400 * megabyte }).warns).toBe(false);
+  expect(fit(1000, { quotaBackendBytes: 410 * megabyte }).warns).toBe(true);
   expect(fit(64, { maxRequestBytes: 10 * megabyte }).warns).toBe(true);
 });
 

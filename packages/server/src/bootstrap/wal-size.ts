@@ -35,8 +35,11 @@ const walBytesMin = 8_000_000;
 const reserveBytes = 16 << 20;
 /** The write that exceeds the quota is stored, and both a segment and the writes in flight may exceed their limits by one. */
 const reservedRequests = 4;
-/** Blocks are rounded up to whole pages, so values that do not compress take more than the quota counts. */
-const fileBytesPerByte = 1.2;
+/**
+ * Values that do not compress take more than the quota counts. Rounding blocks up to whole pages adds a fifth. That grows by
+ * half again, because up to a third of a leaf may be deleted rows (storage/blocks/tree-writer.ts).
+ */
+const fileBytesPerByte = 1.8;
 
 /** The result is empty where the flags decide. Logs a warning when the disk can be full before the quota is reached. */
 export function fitWalToDisk({ disk, logger }: Pick<Env, "disk" | "logger">, config: Settings, path: string): WalSize {
