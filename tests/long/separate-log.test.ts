@@ -67,6 +67,31 @@ test.each(modes)("with %s and --restore-from, an old log is used only beside its
   for (const node of nodes) expect(await valueAt(node)).toBe("saved\n");
 });
 
+test("the first member of a cluster that has grown finds its running peers, and is advised harmlessly without them", async () => {
+  const { cluster, nodes, store, start, ctl, valueAt } = await backedUpCluster("--initial-cluster", "a");
+  const [a, b, c] = [nodes[0], await cluster.add("b"), await cluster.add("c")];
+  for (const grown of [
+    [a, b],
+    [a, b, c],
+  ]) {
+    const added = grown.at(-1);
+    // Members count as healthy only after five seconds.
+    const add = () => ctl(a, "member", "add", added.name, `--peer-urls=${added.peer}`);
+    await expect.poll(add, { timeout: 90_000 }).toContain("added to cluster");
+    start(added, { "initial-cluster": listOf(grown), "initial-cluster-state": "existing" });
+    await valueAt(added);
+  }
+  await a.mount();
+  start(a, { "restore-from": store });
+  await expect.poll(() => a.log, { timeout: 90_000 }).toMatch(new RegExp(`fatal|${ready}`));
+  expect(a.log).not.toContain("fatal");
+  expect(await valueAt(a)).toBe("later\n");
+
+  await Promise.all([a.mount(), b.stop("SIGKILL"), c.stop("SIGKILL")]);
+  start(a, { "restore-from": store });
+  expect(await refusalOf(a, "has not restored")).toContain("To recover: if only this member's data directory was lost");
+});
+
 test("a member with --join that has lost its data disk goes on when its quorum starts after it", async () => {
   const { cluster, nodes, ids, store, start, valueAt } = await backedUpCluster("--join", "abc");
   const [a, b, c] = nodes;

@@ -59,17 +59,30 @@ export async function restoreObstacle(
   }
   return withAdvice(
     `--restore-from has not restored anything: ${log.finding}, and no quorum of that cluster responds`,
-    `if you want the backup, stop all members, move their data directories and the files in their --wal-dir (here ${config.walDir}) ` +
-      "elsewhere, and start them. If the others have already restored it, do that only for this member. " +
-      "If only this member's data directory was lost, start the other members, or start this one without --restore-from",
+    "if only this member's data directory was lost, start the other members, or start this one without --restore-from. " +
+      `If the others have already restored the backup, move the files in ${config.walDir} elsewhere, and start this member. ` +
+      "Only if the whole cluster is to go back to the backup, and lose its later writes, stop all members, " +
+      "move their data directories and the files in their --wal-dir elsewhere, and start them",
   );
 }
 
-/** The checks of a member without `--join`. Rejects with `BootstrapError`. */
-export async function checkOrphanedLog(env: Env, config: MemberConfig, log: OrphanedLog): Promise<void> {
+/**
+ * The checks of a member without `--join`. Rejects with `BootstrapError`. `--initial-cluster` lacks the members that were
+ * added or have moved since, so `findPeers` gives further URLs if it does not lead to the log's cluster.
+ */
+export async function checkOrphanedLog(
+  env: Env,
+  config: MemberConfig,
+  log: OrphanedLog,
+  findPeers: () => Promise<readonly string[]>,
+): Promise<void> {
   if (config.initialClusterState !== "existing" && !config.restoreFrom) return;
-  const urls = configuredUrls(config);
-  const successor = (await clustersAt(env, config, urls))
+  const configured = configuredUrls(config);
+  const known = await clustersAt(env, config, configured);
+  const isFound = known.some(({ clusterId }) => clusterId === log.clusterId);
+  const further = config.restoreFrom && !isFound ? await findPeers() : [];
+  const urls = [...configured, ...further];
+  const successor = [...known, ...(await clustersAt(env, config, further))]
     .filter(({ members }) => !members.some(({ id }) => id === log.nodeId))
     .flatMap(({ members }) => members)
     .find(({ name, peerUrls }) => name === "" && peerUrls.some((url) => isOwnUrl(config, url)));

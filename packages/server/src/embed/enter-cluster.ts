@@ -6,6 +6,7 @@ import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import { hexId } from "../peers/identity.js";
 import { type AssembledMember, type AssemblyOptions, assembleMember } from "./assembly.js";
+import { urlsOfDiallingPeers } from "./dialling-peers.js";
 
 export interface EntryOptions extends AssemblyOptions {
   /** The peer port listens at these URLs. */
@@ -24,7 +25,8 @@ export interface EnteredMember extends AssembledMember {
 export async function enterCluster(env: Env, config: MemberConfig, options: EntryOptions): Promise<EnteredMember> {
   if (config.join === undefined) {
     const orphan = await findOrphanedLog(env, config);
-    if (orphan !== undefined) await checkOrphanedLog(env, config, orphan);
+    const dialling = { listenUrls: options.listenUrls, clusterId: orphan?.clusterId, electionMs: config.electionMs };
+    if (orphan !== undefined) await checkOrphanedLog(env, config, orphan, () => urlsOfDiallingPeers(env, dialling));
     await options.restore(config);
     return assembleMember(env, config, options);
   }
