@@ -13,10 +13,9 @@
  */
 
 import { createHash, createHmac, hkdfSync } from "node:crypto";
-import { createReadStream, createWriteStream } from "node:fs";
-import { rm } from "node:fs/promises";
-import { pipeline } from "node:stream/promises";
+import { rm } from "./files.js";
 import { whileRoom } from "./free-space.js";
+import { createFile, piecesOf } from "./scratch.js";
 
 type Bytes = AsyncIterable<Uint8Array>;
 
@@ -34,17 +33,19 @@ export async function* withDigest(encrypted: Bytes, fileKey: Uint8Array, partPat
     const { stanzas, digest } = await withHeader(encrypted, async (header, payload) => {
       const stanzas = header.slice(0, header.lastIndexOf("\n---") + 1);
       const hash = createHash("sha256").update(stanzas, "latin1");
-      const hashed = async function* (): Bytes {
-        for await (const piece of payload) {
+      const part = await createFile(partPath);
+      try {
+        for await (const piece of whileRoom(partPath, payload)) {
           hash.update(piece);
-          yield piece;
+          await part.appendFile(piece);
         }
-      };
-      await pipeline(whileRoom(partPath, hashed()), createWriteStream(partPath, { flags: "wx", mode: 0o600 }));
+      } finally {
+        await part.close();
+      }
       return { stanzas, digest: hash.digest("hex") };
     });
     yield Buffer.from(stanzas + endOfHeader(stanzas, digest, fileKey), "latin1");
-    yield* createReadStream(partPath);
+    yield* piecesOf(partPath);
   } finally {
     await rm(partPath, { force: true });
   }

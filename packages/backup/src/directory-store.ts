@@ -9,6 +9,8 @@ import { whileRoom } from "./free-space.js";
 import { MissingObjectError, type ObjectStore, type StoredObject } from "./object-store.js";
 
 const readingsMax = 10;
+/** A call takes an event-loop iteration, which is long on a busy member. A mount that hangs holds this many threads. */
+const concurrentStatsMax = 8;
 const pieceBytes = 256 << 10;
 
 export class DirectoryStore implements ObjectStore {
@@ -26,10 +28,14 @@ export class DirectoryStore implements ObjectStore {
     for (let reading = 1; ; reading++) {
       const names = (await unlessMissing(readdir(this.directory)))?.sort() ?? [];
       const unseen = names.filter((name) => !sizes.has(name));
-      for (const name of unseen) {
-        throwIfAborted(signal);
-        progressed?.();
+      const measure = async (name: string): Promise<void> => {
         sizes.set(name, (await unlessMissing(stat(join(this.directory, name))))?.size);
+        progressed?.();
+      };
+      progressed?.();
+      for (let at = 0; at < unseen.length; at += concurrentStatsMax) {
+        throwIfAborted(signal);
+        await Promise.all(unseen.slice(at, at + concurrentStatsMax).map(measure));
       }
       // A file that has gone may have been merged into one that was not there yet, and would leave a gap.
       if (reading < readingsMax && unseen.some((name) => sizes.get(name) === undefined)) continue;

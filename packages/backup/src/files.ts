@@ -1,9 +1,10 @@
 /**
  * The functions of `node:fs/promises` for paths that may be in a backup directory. Such a directory is often a network
  * mount, so a member isolates it: calls on it are then made by a child process, and can hold up nothing but the backup.
+ * The files of a member's scratch directory exist only for these functions (unnamed-files.ts).
  */
 
-import type { Stats, StatsFs } from "node:fs";
+import type { StatsFs } from "node:fs";
 import {
   appendFile as nodeAppendFile,
   copyFile as nodeCopyFile,
@@ -20,18 +21,9 @@ import {
 } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { FileProcess } from "./file-process.js";
+import { type FileHandle, type FileStatus, UnnamedFiles } from "./unnamed-files.js";
 
-type FileStatus = Pick<Stats, "size" | "mode" | "mtimeMs">;
 type Mode = { readonly mode: number };
-
-export interface FileHandle {
-  read(target: Uint8Array, at: number, length: number, offset: number): Promise<{ readonly bytesRead: number }>;
-  appendFile(bytes: Uint8Array): Promise<void>;
-  chmod(mode: number): Promise<void>;
-  stat(): Promise<FileStatus>;
-  sync(): Promise<void>;
-  close(): Promise<void>;
-}
 
 /** The keys are absolute paths. A process is started by the first call. */
 const isolated = new Map<string, { readonly users: Set<object>; process: FileProcess | undefined }>();
@@ -80,20 +72,63 @@ export const appendFile: (path: string, text: string, options: Mode) => Promise<
   nodeAppendFile,
 );
 export const copyFile: (from: string, to: string) => Promise<void> = routed("copyFile", nodeCopyFile, 2);
-export const link: (from: string, to: string) => Promise<void> = routed("link", nodeLink, 2);
 export const mkdir: (path: string, options: Mode) => Promise<unknown> = routed("mkdir", nodeMkdir);
-export const readdir: (path: string) => Promise<string[]> = routed("readdir", nodeReaddir);
 export const readFile: (path: string, encoding: "utf8") => Promise<string> = routed("readFile", nodeReadFile);
-export const rename: (from: string, to: string) => Promise<void> = routed("rename", nodeRename, 2);
-export const rm: typeof nodeRm = routed("rm", nodeRm);
-export const stat: (path: string) => Promise<FileStatus> = routed("stat", nodeStat);
 export const statfs: (path: string) => Promise<StatsFs> = routed("statfs", nodeStatfs);
 export const writeFile: (path: string, text: string, options: Mode) => Promise<void> = routed(
   "writeFile",
   nodeWriteFile,
 );
 
+const named = {
+  link: routed<(from: string, to: string) => Promise<void>>("link", nodeLink, 2),
+  readdir: routed<(path: string) => Promise<string[]>>("readdir", nodeReaddir),
+  rename: routed<(from: string, to: string) => Promise<void>>("rename", nodeRename, 2),
+  rm: routed<typeof nodeRm>("rm", nodeRm),
+  stat: routed<(path: string) => Promise<FileStatus>>("stat", nodeStat),
+};
+
+/** By directory. */
+const unnamed = new Map<string, UnnamedFiles>();
+
+/** New files directly in this directory get no name on the disk. They can be linked and renamed only within it. */
+export function keepUnnamed(directory: string): void {
+  unnamed.set(directory, new UnnamedFiles(directory));
+}
+
+/** Removes a directory with all its files. */
+export async function removeDirectory(directory: string): Promise<void> {
+  const files = unnamed.get(directory);
+  unnamed.delete(directory);
+  await files?.removeAll();
+  await nodeRm(directory, { recursive: true, force: true });
+}
+
+export async function link(from: string, to: string): Promise<void> {
+  if ((await unnamed.get(dirname(from))?.link(from, to)) !== true) await named.link(from, to);
+}
+
+export async function readdir(directory: string): Promise<string[]> {
+  return [...(await named.readdir(directory)), ...(unnamed.get(directory)?.names ?? [])];
+}
+
+export async function rename(from: string, to: string): Promise<void> {
+  const files = unnamed.get(dirname(from));
+  if ((await files?.link(from, to)) === true) await files?.remove(from);
+  else await Promise.all([named.rename(from, to), files?.remove(to)]);
+}
+
+export async function rm(path: string, options?: { readonly force: boolean }): Promise<void> {
+  if ((await unnamed.get(dirname(path))?.remove(path)) !== true) await named.rm(path, options);
+}
+
+export async function stat(path: string): Promise<FileStatus> {
+  return unnamed.get(dirname(path))?.stat(path) ?? named.stat(path);
+}
+
 export async function open(path: string, flags: string, mode?: number): Promise<FileHandle> {
+  const handle = unnamed.get(dirname(path))?.open(path, flags);
+  if (handle !== undefined) return handle;
   const child = processFor([resolve(path)]);
   if (child === undefined) return nodeOpen(path, flags, mode);
   const fd = await child.call<number>({ name: "open", args: [resolve(path), flags, mode] });

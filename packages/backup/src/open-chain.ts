@@ -150,6 +150,8 @@ export class OpenChain {
 
   async #open(file: BackupFile): Promise<CheckedFile> {
     const { path } = file;
+    // Files that are in memory are read without a pause.
+    await this.pacer.step();
     if (this.#checked.has(path)) return openUnchecked(file);
     const content = await openChecked(file, this.pacer.signal);
     this.#checked.add(path);

@@ -8,7 +8,7 @@
  */
 
 import { createHash, type Hash, randomBytes } from "node:crypto";
-import { open, rm } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { emptyBytes } from "@etcd-ts/api";
@@ -23,6 +23,7 @@ import { type Notes, notesIn } from "./current/objects.js";
 import { DirectoryStore } from "./directory-store.js";
 import { Encoding, type EncodingOptions, extensionsOf, isEncrypted, noteIn } from "./encoding.js";
 import { EncryptedFileError, isUnreadable, UnreadableFileError } from "./error.js";
+import { rm } from "./files.js";
 import { whileRoom } from "./free-space.js";
 import { LimitedStore } from "./limited-store.js";
 import { MissingObjectError, type ObjectStore, parseStoreUrl } from "./object-store.js";
@@ -32,6 +33,8 @@ import { createFile, makeScratch, removeScratch } from "./scratch.js";
 export interface RepositoryOptions extends EncodingOptions {
   /** Where the scratch directory is made. Default: the system's directory for temporary files. */
   readonly scratchParent?: string | undefined;
+  /** @internal Whether other programs must not see the scratch files (unnamed-files.ts). */
+  readonly hasUnnamedScratch?: boolean | undefined;
   /** The number of milliseconds that a connection to the store may be silent. Default: 10 seconds. */
   readonly timeoutMs?: number | undefined;
   /** @internal How much of a file an upload to S3 holds in memory. It is kept between 5 MiB and the default of 16 MiB. */
@@ -277,9 +280,9 @@ export class Repository {
 
   /** A directory that only the owner can read. It is removed with all its content when the repository is closed. */
   scratch(): Promise<string> {
-    const { scratchParent = tmpdir(), identityFile } = this.#options;
+    const { scratchParent = tmpdir(), identityFile, hasUnnamedScratch: isUnnamed } = this.#options;
     const hasSecrets = this.isEncrypting || identityFile !== undefined;
-    this.#scratch ??= makeScratch(scratchParent, { isEncrypted: hasSecrets }).catch((error: unknown) => {
+    this.#scratch ??= makeScratch(scratchParent, { isEncrypted: hasSecrets, isUnnamed }).catch((error: unknown) => {
       this.#scratch = undefined;
       throw error;
     });

@@ -8,8 +8,10 @@
 
 import { createCipheriv, randomBytes } from "node:crypto";
 import { rmSync } from "node:fs";
-import { type FileHandle, mkdtemp, open, rm } from "node:fs/promises";
+import { mkdtemp } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { keepUnnamed, open, removeDirectory } from "./files.js";
+import type { FileHandle } from "./unnamed-files.js";
 
 /** Each call is awaited before the next one. */
 export interface FileWriter {
@@ -37,14 +39,18 @@ const pieceBytes = 64 << 10;
 /** The scratch directories of this process, with the keys of those that are encrypted. */
 const directories = new Map<string, Uint8Array | undefined>();
 
-export async function makeScratch(parent: string, { isEncrypted }: { readonly isEncrypted: boolean }): Promise<string> {
+export async function makeScratch(
+  parent: string,
+  { isEncrypted, isUnnamed = false }: { readonly isEncrypted: boolean; readonly isUnnamed?: boolean | undefined },
+): Promise<string> {
   const directory = await mkdtemp(join(parent, "etcd-backup-"));
+  if (isUnnamed) keepUnnamed(directory);
   directories.set(directory, isEncrypted ? randomBytes(keyBytes) : undefined);
   return directory;
 }
 
 export async function removeScratch(directory: string): Promise<void> {
-  await rm(directory, { recursive: true, force: true });
+  await removeDirectory(directory);
   // The key goes last, so that a late writer cannot create a file in clear.
   directories.delete(directory);
 }

@@ -1,7 +1,6 @@
 /** Takes a backup of a cluster, ours or Go's, into a directory; then applies the retention and runs the copy command. */
 
 import { createHash } from "node:crypto";
-import { rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { CancelSignal, EtcdClient } from "@etcd-ts/client";
 import { type BackupFile, totalBytesOf } from "./backup-file.js";
@@ -17,6 +16,7 @@ import { DirectoryStore } from "./directory-store.js";
 import { isEncrypted } from "./encoding.js";
 import { BackupError } from "./error.js";
 import { removeExpired, removeExpiredBefore, settleRetention } from "./expire.js";
+import { rm } from "./files.js";
 import { canFollow } from "./lineage.js";
 import { mayHaveWriterWithOtherKey } from "./other-keys.js";
 import { Pacer } from "./pacer.js";

@@ -3,13 +3,13 @@
  * so it needs no download and no private key. The parts are removed only after the merged file is stored.
  */
 
-import { rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { FileHeader, StateChange, Uncertainty } from "@etcd-ts/api/backuppb";
 import { fileNameOf, type NamedFile, totalBytesOf } from "../backup-file.js";
 import { notHashed, type RecordVisitor, readRecords, readState, writeChangesFile } from "../changes-file.js";
 import { openChecked, openUnchecked } from "../checksum.js";
 import { BackupError } from "../error.js";
+import { rm, stat } from "../files.js";
 import { roomBytes } from "../free-space.js";
 import type { Pacer } from "../pacer.js";
 import type { Repository } from "../repository.js";
@@ -45,7 +45,7 @@ export class Merger {
     const [first = []] = this.#levels;
     first.push(file);
     // The member and the changes that wait need the disk more than the store needs fewer files.
-    if (sizeOf(this.#levels.flat()) >= roomBytes(file.local.path) * roomShareMax) return this.clear();
+    if (sizeOf(this.#levels.flat()) >= roomBytes(dirname(file.local.path)) * roomShareMax) return this.clear();
     // While merging fails, local copies must not pile up. The oldest files then stay as they are.
     if (first.length > 10 * this.#runLength || sizeOf(first) > 4 * runBytesMax) await removeLocal(first.splice(0, 1));
   }

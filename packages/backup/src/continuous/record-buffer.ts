@@ -4,13 +4,13 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { decodeKeyRecord, encodeKeyRecord, type KeyRecord, sizeKeyRecord } from "@etcd-ts/api/backuppb";
 import type { EtcdClient } from "@etcd-ts/client";
 import { type RecordVisitor, recordOfEvent } from "../changes-file.js";
 import { openChecked } from "../checksum.js";
 import { BackupError } from "../error.js";
+import { rm } from "../files.js";
 import { roomBytes } from "../free-space.js";
 import { MessageReader, MessageWriter } from "../message-file.js";
 import type { Pacer } from "../pacer.js";

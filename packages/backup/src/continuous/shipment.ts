@@ -5,12 +5,12 @@
  * that still ships writes files that overlap its successor's and agree with them.
  */
 
-import { rm } from "node:fs/promises";
 import type { Position, Proof, StateChange } from "@etcd-ts/api/backuppb";
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import type { NamedFile } from "../backup-file.js";
 import { notHashed } from "../changes-file.js";
 import { BackupError } from "../error.js";
+import { rm } from "../files.js";
 import type { Pacer } from "../pacer.js";
 import { extendedState, ProofBuilder } from "../proof.js";
 import type { Repository } from "../repository.js";

@@ -4,10 +4,10 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { rm } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import type { EtcdClient } from "@etcd-ts/client";
 import type { SavedSnapshot } from "../backup-run.js";
+import { rm } from "../files.js";
 import { roomBytes } from "../free-space.js";
 import { SourceMember } from "../source-member.js";
 
@@ -55,7 +55,7 @@ export class StandbySnapshot {
 
   /** The member needs its disk more than the backup does. */
   async discardIfDiskIsFull(): Promise<void> {
-    if (this.#saved === undefined || roomBytes(this.#saved.path) > 0) return;
+    if (this.#saved === undefined || roomBytes(dirname(this.#saved.path)) > 0) return;
     await this.close();
     this.#attempts = attemptsMax;
   }

@@ -29,7 +29,12 @@ export async function openContinuousBackup(
   // The directory for temporary files may be read-only, or in memory.
   const scratchParent = memory ? undefined : `${dataDir}/backup-scratch`;
   const { partBytes, memoryBytes } = bufferSizesOf(process, config);
-  const repository = await Repository.open(backupUrl, { recipients, scratchParent, partBytes }).catch(refuseUrl);
+  const repository = await Repository.open(backupUrl, {
+    recipients,
+    scratchParent,
+    hasUnnamedScratch: true,
+    partBytes,
+  }).catch(refuseUrl);
   const { bufferDefault, directoryAt, isolateDirectory, storeDigestOf } = await import("@etcd-ts/backup/internal");
   let releases: readonly (() => void)[] = [];
   const release = (): void => {

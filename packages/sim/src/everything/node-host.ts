@@ -1,6 +1,6 @@
 /** Node's files, timers, clocks and random numbers for a simulated process, and stand-ins for gzip and age. */
 
-import { Readable, Transform, Writable } from "node:stream";
+import { Transform } from "node:stream";
 import { constants, gunzipSync, gzipSync } from "node:zlib";
 import { type Disk, DiskError, type Env, type Timer } from "@etcd-ts/server/internal";
 import type { Host } from "./loader.js";
@@ -37,7 +37,7 @@ export function nodeHost({ clock, disk, random }: Env): Host {
   return {
     modules: {
       "node:fs/promises": files,
-      "node:fs": fileStreams(files),
+      "node:fs": { constants: {} },
       "node:os": { tmpdir: () => "/tmp" },
       "node:crypto": { randomBytes: (length: number) => Buffer.from(random.bytes(length)) },
       "node:timers/promises": { setTimeout: sleep },
@@ -67,7 +67,9 @@ export function nodeHost({ clock, disk, random }: Env): Host {
 }
 
 function fileSystem(disk: Disk, uniqueName: () => string) {
-  const open = async (path: string, flags: string) => {
+  const open = async (path: string, flags: string | number) => {
+    // As on a file system without `O_TMPFILE`.
+    if (typeof flags === "number") throw new DiskError("open", path, "EOPNOTSUPP");
     if (flags.includes("x") && (await disk.exists(path))) throw new DiskError("open", path, "EEXIST");
     const file = await disk.open(path, flags === "r" ? "read" : "write");
     return {
@@ -90,8 +92,8 @@ function fileSystem(disk: Disk, uniqueName: () => string) {
   const mkdir = (path: string): Promise<string> => disk.makeDirectory(path).then(() => path);
   return {
     // A directory is opened only to be synced.
-    open: async (path: string, flags: string) =>
-      (await disk.list(path)).length > 0
+    open: async (path: string, flags: string | number) =>
+      flags === "r" && (await disk.list(path)).length > 0
         ? ({ sync: () => disk.syncDirectory(path), close: async () => {} } as Awaited<ReturnType<typeof open>>)
         : open(path, flags),
     readFile: async (path: string, encoding?: "utf8") =>
@@ -106,23 +108,6 @@ function fileSystem(disk: Disk, uniqueName: () => string) {
     copyFile: async (from: string, to: string) => (await open(to, "wx")).appendFile(await readFile(from)),
     rm: (path: string) => disk.remove(path),
   };
-}
-
-function fileStreams({ open, readFile }: ReturnType<typeof fileSystem>): object {
-  async function* read(path: string): AsyncGenerator<unknown> {
-    yield await readFile(path);
-  }
-  const createWriteStream = (path: string): Writable => {
-    let file: Awaited<ReturnType<typeof open>>;
-    const create = async (): Promise<void> => {
-      file = await open(path, "wx");
-    };
-    return new Writable({
-      construct: (done) => void create().then(() => done(), done),
-      write: (bytes, _encoding, done) => void file.appendFile(bytes).then(() => done(), done),
-    });
-  };
-  return { createReadStream: (path: string) => Readable.from(read(path)), createWriteStream };
 }
 
 /** A stream that converts all its input at the end. */
