@@ -6,13 +6,14 @@ import { tmpdir } from "node:os";
 import { EtcdClient } from "@etcd-ts/client";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, onTestFinished, test } from "vitest";
+import { commands } from "../../harness/cluster/cluster.js";
 import { Member } from "../../harness/member.js";
 
 test.each([false, true])("a continuous backup gives no file a name in the data directory; encrypted: %s", async (isEncrypted) => {
   const store = mkdtempSync(`${tmpdir()}/etcd-store-`);
   onTestFinished(() => rmSync(store, { recursive: true }));
   const recipients = isEncrypted ? [`--backup-recipient=${await identityToRecipient(await generateIdentity())}`] : [];
-  const member = await Member.start({ name: "copied", flags: [`--backup-url=${store}`, ...recipients] });
+  const member = await Member.start({ name: "copied", command: commands.ours, flags: [`--backup-url=${store}`, ...recipients] });
   onTestFinished(() => member.close());
   const client = new EtcdClient({ endpoints: [member.endpoint] });
   onTestFinished(() => client.close());

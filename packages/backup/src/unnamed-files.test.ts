@@ -67,3 +67,14 @@ test("beyond the limits of memory and descriptors, files get names", async () =>
   await write("in memory again", content);
   expect([openCount(), readdirSync(directory)]).toEqual([255, ["320"]]);
 });
+
+test("a small file is written, read and removed within one event-loop iteration", async () => {
+  let hasIterated = false;
+  setImmediate(() => (hasIterated = true));
+  const path = await write("small", Buffer.from("content"));
+  const file = await openFile(path);
+  expect(Buffer.from(await file.fill(new Uint8Array(9), 0)).toString()).toBe("content");
+  await file.close();
+  await rm(path);
+  expect(hasIterated).toBe(false);
+});
