@@ -57,6 +57,9 @@ export class Canary {
     const finding = node.member?.quarantine.finding;
     if (finding === undefined) return;
     const isOutvoted = finding.includes("of the majority");
+    const voters = node.member?.membership.members().filter(({ isLearner }) => !isLearner);
+    if (isOutvoted && node.isReplica && !this.#outvoted.has(node) && voters?.length === 1)
+      this.#site.report(`a sole voter has outvoted ${node.name}`);
     if (isOutvoted) this.#outvoted.add(node);
     if (isOutvoted ? !this.wasFlipped : !node.wasDamaged && !this.wasFlipped)
       this.#site.report(`${node.name} is quarantined: ${finding}`);

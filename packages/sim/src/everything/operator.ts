@@ -185,7 +185,7 @@ export class Operator {
     const askedReplicas = site.replicas.nodes.filter(({ clientUrl }) => commands.join().includes(clientUrl));
     if (/a snapshot has replaced the other version/.test(text) && [...site.members, ...askedReplicas].every(isWrong))
       return () => this.#rewrite();
-    if (/move the database away/.test(text) && site.canary.wrong.length > 0)
+    if (/move the database away/.test(text) && site.endpoints.some(isWrong))
       return () => this.#discard(site.endpoints.filter(isWrong));
     const former = named(site.present, formerMember.exec(text)?.[1] ?? "");
     if (former !== undefined) return () => this.#empty([former]);

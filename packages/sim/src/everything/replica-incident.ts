@@ -32,9 +32,11 @@ export async function playReplicaFaults(scene: Scene): Promise<void> {
 
 /**
  * The replica starts on data that no checksum shows to be wrong. It finds that itself, unless it acts as an earlier
- * release. Then the leader finds it, and the replica cannot repair itself until its next start.
+ * release. Then the leader finds it, and the replica cannot repair itself until its next start. Beside a sole voter it
+ * keeps its data until the operator follows doctor.
  */
-async function giveWrongValue({ site, random, client }: Scene, node: Node): Promise<void> {
+async function giveWrongValue(scene: Scene, node: Node): Promise<void> {
+  const { site, random, client } = scene;
   const isEarlier = random.chance(0.7);
   site.note(`${node.name} gets a wrong value${isEarlier ? ", and cannot repair itself" : ""}`);
   site.switchOff(node);
@@ -46,5 +48,18 @@ async function giveWrongValue({ site, random, client }: Scene, node: Node): Prom
   await client.kv.compact(site.timeline?.model.revision ?? 1).catch(unlessEtcdError);
   await site.sleep(hashCheckMs);
   site.earlierReleases.delete(node);
+  site.cluster.crash(node, { losesPower: false, downMs: 100 });
+  if (site.members.length === 1) await settleDispute(scene, node);
+}
+
+async function settleDispute({ site, operator }: Scene, node: Node): Promise<void> {
+  await operator.makeWhole({ mayHelp: true, patienceMs: hashCheckMs });
+  // A snapshot may have replaced the wrong version. The replica then reports it until it is removed.
+  const { disk } = site.tool(node).env;
+  const member = `/${node.name}/member`;
+  const kept = (await disk.list(member)).filter((name) => name.endsWith(".kept"));
+  if (kept.length === 0) return;
+  for (const name of kept) await disk.remove(`${member}/${name}`);
+  await disk.syncDirectory(member);
   site.cluster.crash(node, { losesPower: false, downMs: 100 });
 }
