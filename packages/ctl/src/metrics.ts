@@ -1,6 +1,7 @@
 /** A member's memory, from its `/metrics`. */
 
 import type { TlsOptions } from "@etcd-ts/client";
+import { ZonedUrl } from "@etcd-ts/grpc/internal";
 import { getText } from "./member-http.js";
 
 const metric = "process_resident_memory_bytes";
@@ -8,7 +9,7 @@ const timeoutMs = 5_000;
 
 /** Memory of the member at an endpoint. Rejects with what went wrong. */
 export async function residentMemoryBytes(endpoint: string, tls: TlsOptions | undefined): Promise<number> {
-  const url = new URL("/metrics", /^https?:\/\//.test(endpoint) ? endpoint : `http://${endpoint}`);
+  const url = new ZonedUrl("/metrics", /^https?:\/\//.test(endpoint) ? endpoint : `http://${endpoint}`);
   const text = await getText(url, { tls, timeoutMs }).catch((error: Error) => {
     throw new Error(`fetch error: ${error.message}`);
   });

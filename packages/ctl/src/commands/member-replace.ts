@@ -11,6 +11,7 @@ import { limits } from "@etcd-ts/api";
 import type { Member, MemberListResponse } from "@etcd-ts/api/etcdserverpb";
 import { badArguments, ExitCode, ExitError, hexId, stringFlag } from "@etcd-ts/cli";
 import { type EtcdClient, isEtcdError, type Reason } from "@etcd-ts/client";
+import { ZonedUrl } from "@etcd-ts/grpc/internal";
 import { memberId } from "../arguments.js";
 import type { Command, Connected, Context } from "../context.js";
 import { httpUrlOf } from "../doctor/endpoint-probe.js";
@@ -256,7 +257,7 @@ async function learnersMaxOf(members: readonly Member[], connected: Connected): 
   const reported = members.map(async ({ clientUrls: [endpoint = ""] }) => {
     const base = httpUrlOf(endpoint, connected);
     const options = { tls: connected.tls, ...connected.timed };
-    const metrics = base && (await getText(new URL("/metrics", base), options).catch(() => undefined));
+    const metrics = base && (await getText(new ZonedUrl("/metrics", base), options).catch(() => undefined));
     return gauge(metrics, "etcd_ts_max_learners") ?? [];
   });
   const values = (await Promise.all(reported)).flat();

@@ -4,6 +4,7 @@ import { connect as connectNet, isIP, type LookupFunction, type NetConnectOpts, 
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from "node:tls";
 import { type ClientContexts, connectWithChain } from "./client-chain.js";
 import { systemResolver } from "./dns/resolver.js";
+import { withNamedZone } from "./ip-address.js";
 import { nextTick } from "./real-timers.js";
 import { alertRecord, alertSecret } from "./tls-alert.js";
 import { type Certificate, parseCertificate } from "./x509/certificate.js";
@@ -37,7 +38,8 @@ const refusedServersMax = 1000;
  * application data is sent. While the host is being looked up, the socket does not keep the process alive.
  */
 export function dial(target: NetConnectOpts, tls?: DialTls): Socket {
-  const options = { lookup, autoSelectFamily: true, autoSelectFamilyAttemptTimeout: addressAttemptMs, ...target };
+  const named = "host" in target && target.host !== undefined && { host: withNamedZone(target.host) };
+  const options = { lookup, autoSelectFamily: true, autoSelectFamilyAttemptTimeout: addressAttemptMs, ...target, ...named };
   if (tls === undefined) return connectNet(options);
   const host = tls.expectedHost ?? (tls.servername || ("host" in target && target.host) || "localhost");
   const server = "port" in target ? `${target.host} ${target.port}` : target.path;

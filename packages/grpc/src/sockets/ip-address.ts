@@ -1,5 +1,6 @@
 /** IP addresses as values: one address has many spellings, and sockets on `::` report IPv4 peers in IPv6 form. */
 import { isIP } from "node:net";
+import { networkInterfaces } from "node:os";
 
 /** The 4 or 16 bytes of an address, 4 for an IPv4-mapped one; undefined for other text. A zone is ignored. */
 export function addressBytes(text: string): Uint8Array | undefined {
@@ -27,6 +28,14 @@ export function canonicalAddress(text: string): string {
   if (!text.includes(":")) return text;
   const bytes = addressBytes(text);
   return bytes === undefined ? text : addressText(bytes) + (/%.*/.exec(text)?.[0] ?? "");
+}
+
+/** A zone may be the index of an interface, as in Go. Node's sockets take only its name. Other hosts are returned as they are. */
+export function withNamedZone(host: string): string {
+  return host.replace(/(?<=:.*%)\d+$/, (index) => {
+    const isMeant = ({ scopeid }: { readonly scopeid?: number | undefined }): boolean => scopeid === Number(index);
+    return Object.entries(networkInterfaces()).find(([, addresses]) => addresses?.some(isMeant))?.[0] ?? index;
+  });
 }
 
 /** `host:port`, with brackets around an IPv6 address. */

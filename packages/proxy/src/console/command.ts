@@ -5,6 +5,7 @@
 
 import { type Command, ExitCode, ExitError, flag, type Invocation, stringFlag } from "@etcd-ts/cli";
 import { GrpcServer } from "@etcd-ts/grpc";
+import { ZonedUrl } from "@etcd-ts/grpc/internal";
 import type { Logger, MemberHandler } from "@etcd-ts/server/internal";
 import {
   createConsole,
@@ -79,6 +80,6 @@ export function consoleCommand(logger: Logger): Command<Invocation> {
 
 function endpointOf(text: string): URL {
   const url = /^https?:\/\//.test(text) ? text : `http://${text}`;
-  if (!URL.canParse(url)) throw new ExitError(ExitCode.error, `error parsing endpoint ${JSON.stringify(text)}`);
-  return new URL(url);
+  if (!ZonedUrl.canParse(url)) throw new ExitError(ExitCode.error, `error parsing endpoint ${JSON.stringify(text)}`);
+  return new ZonedUrl(url);
 }

@@ -2,7 +2,7 @@
 
 import type { ClientRequest, IncomingMessage } from "node:http";
 import type { HttpHeaders } from "@etcd-ts/grpc";
-import { wasChainRefusedByAlert } from "@etcd-ts/grpc/internal";
+import { wasChainRefusedByAlert, ZonedUrl } from "@etcd-ts/grpc/internal";
 import type { MemberExchange, MemberHandler } from "@etcd-ts/server/internal";
 import type { MemberRequest } from "./member-request.js";
 import type { ClusterMonitor } from "./monitor.js";
@@ -37,7 +37,7 @@ export function forwarding({ monitor, send, onFailure }: ForwardOptions): Member
       const value = exchange.headers[name];
       if (value !== undefined) headers[name] = value;
     }
-    const url = new URL(exchange.target, endpoint);
+    const url = new ZonedUrl(exchange.target, endpoint);
     let hasResponse = false;
     let hasEnded = false;
     /** The body so far, while the request may still have to be sent with the other certificate chain. */

@@ -9,7 +9,7 @@ import { request as requestSecure } from "node:https";
 import { isEtcdError } from "@etcd-ts/api";
 import type { EtcdClient, TlsOptions } from "@etcd-ts/client";
 import type { HttpHandler } from "@etcd-ts/grpc";
-import { clientTlsSource, httpDialer, wasChainRefused } from "@etcd-ts/grpc/internal";
+import { clientTlsSource, httpDialer, wasChainRefused, ZonedUrl } from "@etcd-ts/grpc/internal";
 import type { Logger } from "@etcd-ts/server/internal";
 import {
   compressed,
@@ -96,7 +96,7 @@ async function whyNoWatch(client: EtcdClient): Promise<string> {
 
 /** Tries once more if the member refuses the certificate chain, since the next connection sends the other one. */
 function memberMetrics(endpoint: string, tls: TlsOptions | undefined, attempts = 2): Promise<HttpResponse> {
-  const url = new URL("/metrics", /^https?:/.test(endpoint) ? endpoint : `http${tls ? "s" : ""}://${endpoint}`);
+  const url = new ZonedUrl("/metrics", /^https?:/.test(endpoint) ? endpoint : `http${tls ? "s" : ""}://${endpoint}`);
   const signal = AbortSignal.timeout(metricsTimeoutMs);
   return new Promise((resolve) => {
     const failed = (): void => resolve(plainError(500, "Internal server error"));

@@ -61,7 +61,9 @@ export const gatewayCommand = (logger: Logger): Command<Invocation> => ({
 
 /** URLs lose all but their host and port: what is passed on is bytes. */
 function remoteOf(endpoint: string): Remote {
-  const address = hostAndPort(endpoint.replace(/^[a-z]+:\/\/([^/]*).*$/i, "$1"));
+  // In a URL, the `%` before the zone of an IPv6 address is escaped.
+  const authority = /^[a-z]+:\/\/([^/]*)/i.exec(endpoint)?.[1]?.replace("%25", "%");
+  const address = hostAndPort(authority ?? endpoint);
   if (address === undefined) {
     throw new ExitError(ExitCode.error, `error parsing endpoint ${JSON.stringify(endpoint)}`);
   }

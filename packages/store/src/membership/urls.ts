@@ -6,7 +6,7 @@ export interface MemberUrl {
   /** As written, without the blanks around it and with the scheme in lower case. */
   readonly text: string;
   readonly scheme: "http" | "https" | "unix" | "unixs";
-  /** Name or address, without brackets; for unix schemes the path of the socket. */
+  /** Name or address, without brackets and with a plain `%` before a zone; for unix schemes the path of the socket. */
   readonly host: string;
   /** The port as written, since only the operating system can judge 0 and service names; "" for unix schemes. */
   readonly port: string;
@@ -58,6 +58,6 @@ export function parseUrl(input: string): UrlResult {
     return invalid(`URL address does not have the form "host:port": ${text}`);
   }
   if (path !== "") return invalid(`URL must not contain a path: ${text}`);
-  const host = hostText.replace(/^\[(.*)\]$/, "$1");
+  const host = hostText.replace(/^\[(.*)\]$/, "$1").replace("%25", "%");
   return { kind: "valid", url: { text: url, scheme, host, port: portText.slice(1) } };
 }

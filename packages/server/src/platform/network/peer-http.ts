@@ -14,7 +14,7 @@ import {
   TlsAcceptor,
   type TlsGuard,
 } from "@etcd-ts/grpc";
-import { canonicalAddress, type DialTls, setLongTimeout, timerDelayMaxMs } from "@etcd-ts/grpc/internal";
+import { canonicalAddress, type DialTls, setLongTimeout, timerDelayMaxMs, ZonedUrl } from "@etcd-ts/grpc/internal";
 import { parseUrl } from "@etcd-ts/store";
 import type { Listener, Network, PeerStream, PostRequest, ServedBody, ServedRequest } from "../../env.js";
 import type { ClientLimit } from "../../refusal.js";
@@ -150,7 +150,7 @@ export function createNetwork(
 
     async openStream(options): Promise<PeerStream> {
       const { url, isSecure, socketPath } = placeOf(options.url);
-      const place = { url: new URL(url), tls: isSecure ? (tls?.client() ?? {}) : undefined, socketPath };
+      const place = { url: new ZonedUrl(url), tls: isSecure ? (tls?.client() ?? {}) : undefined, socketPath };
       const connection = connectTo(place);
       const letGo = limited(connection.socket, options);
       if (options.connectTimeoutMs !== undefined) limitConnecting(connection.socket, options.connectTimeoutMs);

@@ -12,6 +12,7 @@ import {
   setTimeout,
   wasChainRefused,
   wasChainRefusedByAlert,
+  ZonedUrl,
 } from "@etcd-ts/grpc/internal";
 import type { PostRequest, PostResponse } from "../../env.js";
 import { nodeClock } from "../clock.js";
@@ -35,7 +36,7 @@ export class PeerPosts {
   /** A member that joins asks each peer only once, so a request is repeated with the other certificate chain. */
   async send(options: PostRequest): Promise<PostResponse> {
     const place = placeOf(options.url);
-    const url = new URL(place.url);
+    const url = new ZonedUrl(place.url);
     let socket: Socket | undefined;
     const request = {
       ...options,
