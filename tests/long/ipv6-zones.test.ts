@@ -24,7 +24,11 @@ test("members, etcdctl and the gateway reach addresses whose zone is a name or a
   cluster.nodes.push(a, b);
   for (const node of [a, b]) {
     const [client, peer] = [node.client, node.peer].map((each) => each.replace(/\[.*\]/, "[::]"));
-    const flags = { "listen-client-urls": client, "listen-peer-urls": peer, "initial-cluster": `a=${a.peer},b=${b.peer}` };
+    const flags = {
+      "listen-client-urls": client,
+      "listen-peer-urls": peer,
+      "initial-cluster": `a=${a.peer},b=${b.peer}`,
+    };
     node.start(flags, ["nsenter", ...enter, ...commands.ours]);
   }
   const gatewayFlags = ["gateway", "start", "--listen-addr=127.0.0.1:2579", `--endpoints=${a.client}`];

@@ -279,19 +279,22 @@ test.each([
   { mebibytes: 128, warns: true },
   { mebibytes: 161, warns: false },
   { mebibytes: 3 * 80, warns: false },
-])("with hot keys among values that do not compress, a disk of $mebibytes MiB for a quota of 80 warns: $warns", async (disk) => {
-  let log = "";
-  const flags = [`--quota-backend-bytes=${80 * mebibyte}`];
-  const { client } = await start({ mebibytes: disk.mebibytes, flags, onLog: (piece) => (log += piece) });
-  expect(log.includes("the disk is too small")).toBe(disk.warns);
-  if (disk.warns) return;
-  const fill = async () => {
-    for (let round = 0; ; round++) {
-      const keys = Array.from({ length: 100 }, (_, i) => (i % 4 === 0 ? `hot/${i}` : `cold/${round}/${i}`));
-      const responses = await Promise.all(keys.map((key) => client.kv.put(key, randomBytes(8300))));
-      await client.kv.compact(Math.max(...responses.map(({ header }) => header.revision)), { physical: true });
-    }
-  };
-  await expect(fill()).rejects.toThrow("database space exceeded");
-  if (disk.mebibytes === 3 * 80) await client.maintenance.defragment();
-});
+])(
+  "with hot keys among values that do not compress, a disk of $mebibytes MiB for a quota of 80 warns: $warns",
+  async (disk) => {
+    let log = "";
+    const flags = [`--quota-backend-bytes=${80 * mebibyte}`];
+    const { client } = await start({ mebibytes: disk.mebibytes, flags, onLog: (piece) => (log += piece) });
+    expect(log.includes("the disk is too small")).toBe(disk.warns);
+    if (disk.warns) return;
+    const fill = async () => {
+      for (let round = 0; ; round++) {
+        const keys = Array.from({ length: 100 }, (_, i) => (i % 4 === 0 ? `hot/${i}` : `cold/${round}/${i}`));
+        const responses = await Promise.all(keys.map((key) => client.kv.put(key, randomBytes(8300))));
+        await client.kv.compact(Math.max(...responses.map(({ header }) => header.revision)), { physical: true });
+      }
+    };
+    await expect(fill()).rejects.toThrow("database space exceeded");
+    if (disk.mebibytes === 3 * 80) await client.maintenance.defragment();
+  },
+);

@@ -39,7 +39,13 @@ const refusedServersMax = 1000;
  */
 export function dial(target: NetConnectOpts, tls?: DialTls): Socket {
   const named = "host" in target && target.host !== undefined && { host: withNamedZone(target.host) };
-  const options = { lookup, autoSelectFamily: true, autoSelectFamilyAttemptTimeout: addressAttemptMs, ...target, ...named };
+  const options = {
+    lookup,
+    autoSelectFamily: true,
+    autoSelectFamilyAttemptTimeout: addressAttemptMs,
+    ...target,
+    ...named,
+  };
   if (tls === undefined) return connectNet(options);
   const host = tls.expectedHost ?? (tls.servername || ("host" in target && target.host) || "localhost");
   const server = "port" in target ? `${target.host} ${target.port}` : target.path;
