@@ -89,18 +89,24 @@ function fileSystem(disk: Disk, uniqueName: () => string) {
     if (bytes === undefined) throw new DiskError("open", path, "ENOENT");
     return Buffer.from(bytes);
   };
+  // They look empty, because their files have no names.
+  const scratchDirectories = new Set<string>();
   const mkdir = (path: string): Promise<string> => disk.makeDirectory(path).then(() => path);
   return {
     // A directory is opened only to be synced.
     open: async (path: string, flags: string | number) =>
-      flags === "r" && (await disk.list(path)).length > 0
+      flags === "r" && (scratchDirectories.has(path) || (await disk.list(path)).length > 0)
         ? ({ sync: () => disk.syncDirectory(path), close: async () => {} } as Awaited<ReturnType<typeof open>>)
         : open(path, flags),
     readFile: async (path: string, encoding?: "utf8") =>
       encoding === undefined ? readFile(path) : (await readFile(path)).toString(encoding),
     stat: async (path: string) => (await open(path, "r")).stat(),
     mkdir,
-    mkdtemp: (prefix: string) => mkdir(prefix + uniqueName()),
+    mkdtemp: (prefix: string) => {
+      const path = prefix + uniqueName();
+      scratchDirectories.add(path);
+      return mkdir(path);
+    },
     readdir: async (path: string) => [...(await disk.list(path))],
     rename: (from: string, to: string) => disk.rename(from, to),
     // As on a file system without hard links.
