@@ -29,12 +29,8 @@ export async function openContinuousBackup(
   // The directory for temporary files may be read-only, or in memory.
   const scratchParent = memory ? undefined : `${dataDir}/backup-scratch`;
   const { partBytes, memoryBytes } = bufferSizesOf(process, config);
-  const repository = await Repository.open(backupUrl, {
-    recipients,
-    scratchParent,
-    hasUnnamedScratch: true,
-    partBytes,
-  }).catch(refuseUrl);
+  const repositoryOptions = { recipients, scratchParent, hasUnnamedScratch: true, partBytes };
+  const repository = await Repository.open(backupUrl, repositoryOptions).catch(refuseUrl);
   const { bufferDefault, directoryAt, isolateDirectory, storeDigestOf } = await import("@etcd-ts/backup/internal");
   let releases: readonly (() => void)[] = [];
   const release = (): void => {
