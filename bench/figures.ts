@@ -14,7 +14,10 @@ export interface RunOptions {
 export type Figure = Pick<Line, "name" | "unit" | "target" | "limit"> & { readonly value: number };
 export type Measure = (server: MemberOptions) => Promise<readonly Figure[]>;
 
-/** Measures the servers in turns, and returns a line with the medians of each of our figures. */
+/**
+ * Measures the servers in turns, and returns a line with the median of each of our figures. Of a count that must be 0 it has
+ * the largest instead, so that a loss in a single run shows.
+ */
 export async function medianLines(
   { servers, runs, directory }: RunOptions,
   measure: Measure,
@@ -25,9 +28,14 @@ export async function medianLines(
     return figures;
   });
   return (results.ours[0] ?? []).map(({ value: _, ...row }): Line => {
-    const medians = mapServers(results, (each) => ({
-      value: median(each.flat().flatMap(({ name, value }) => (name === row.name ? [value] : []))),
+    const summarize = row.limit === 0 ? worst : median;
+    const summaries = mapServers(results, (each) => ({
+      value: summarize(each.flat().flatMap(({ name, value }) => (name === row.name ? [value] : []))),
     }));
-    return { ...row, ...columnsOf(medians), lessIsBetter: row.unit !== "/s" };
+    return { ...row, ...columnsOf(summaries), lessIsBetter: row.unit !== "/s" };
   });
+}
+
+function worst(values: readonly number[]): number {
+  return values.length === 0 ? Number.NaN : Math.max(...values);
 }

@@ -26,6 +26,10 @@
  *
  *   --warm-minutes N  how long the first two run before their warm period (5); with 0 they measure only the start
  *
+ * `--only secured` measures members with TLS and authentication through Go's client; it needs Go and OpenSSL. Its parts are
+ * secured-discovery, secured-capacity, secured-pods and secured-failover. The last two repeat ordinary-pods and
+ * plain-failover. `--warm-minutes` applies to the first three, and `--greedy-scale` multiplies the loads of the first two.
+ *
  * `--only real-values` measures lists, gets and puts of values that compress, on one member; it needs Go and root. Its parts
  * end in -pods, -3k, -1k, -256 and -puts.
  *
@@ -68,7 +72,9 @@ import { type Server, Side } from "../harness/measurement/side.js";
 import { Trio } from "../harness/measurement/trio.js";
 import { Member, splitCommand } from "../harness/member.js";
 import { measureApiServer } from "./api-server/measure.js";
+import { measureCapacity } from "./capacity.js";
 import { measureClusterWrites } from "./cluster-writes.js";
+import { measureDiscovery } from "./discovery.js";
 import { measureFailover } from "./failover.js";
 import { type FairnessRow, fairnessLoads, measureFairness, missedTargets, renderFairness } from "./fairness.js";
 import { isLarge, measureLarge } from "./large/measure.js";
@@ -79,6 +85,7 @@ import { measureRealValues } from "./real-values.js";
 import { measureReplica } from "./replica.js";
 import { type Group, groups, type Row } from "./rows.js";
 import { measureSdk, sdkRowNames } from "./sdk.js";
+import { Security } from "./secured.js";
 import {
   type Commands,
   columnsOf,
@@ -176,7 +183,10 @@ if (large.length > 0) {
   lines.push(...(await measureLarge({ ...options, ...size, repeats: Number(values.repeats), only: large })));
 }
 await measureRealValues(options, isWanted, add);
-await measureOrdinary({ ...options, warmMinutes: Number(values["warm-minutes"]) }, isWanted, add);
+const steady = { ...options, warmMinutes: Number(values["warm-minutes"]), scale: Number(values["greedy-scale"]) };
+await measureOrdinary(steady, isWanted, add);
+if (isWanted("secured-discovery", "secured")) add(await measureDiscovery(steady));
+if (isWanted("secured-capacity", "secured")) add(await measureCapacity({ ...steady, flags: memberFlags }));
 for (const group of groups) {
   const rows = group.rows.filter((row) => isWanted(row.name, group.name));
   if (rows.length > 0) await measureGroup(group, rows);
@@ -192,7 +202,10 @@ for (const tokens of ["simple", "jwt"] as const) {
   progress(`${tokens} token beside none`);
   add(await measureTokens(tokens, { ...options, ...options.servers, flags: memberFlags }));
 }
-if (isWanted("3 members: write gap after kill -9 of the leader", "failover")) add(await measureFailover(options));
+if (isWanted("3 members: write gap after kill -9 of the leader", "plain-failover")) add(await measureFailover(options));
+if (isWanted("secured-failover", "secured")) {
+  add(await Security.use(options.directory, (security) => measureFailover(options, security)));
+}
 await measureClusterWrites({ ...options, flags: memberFlags }, isWanted, add);
 await measureQuiet(options, isWanted, add);
 if (isWanted("voters beside a replica", "replica")) {

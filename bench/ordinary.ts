@@ -13,6 +13,7 @@ import { createContainer } from "./container.js";
 import { type Figure, type Measure, medianLines, type RunOptions } from "./figures.js";
 import { buildGoProgram, goProgram } from "./go-program.js";
 import { allRecords, pods, sendRecords } from "./large/driver.js";
+import { Security } from "./secured.js";
 import type { Line } from "./table.js";
 
 export interface OrdinaryOptions extends RunOptions {
@@ -63,13 +64,23 @@ export async function measureOrdinary(
     await buildGoProgram("ordinaryload");
     add(await medianLines(options, measure));
   }
+  if (!isWanted("secured-pods", "ordinary")) return;
+  await buildGoProgram("ordinaryload");
+  await Security.use(options.directory, async (security) =>
+    add(await medianLines(options, (server) => threeMembers(server, "pods", options.warmMinutes, security))),
+  );
 }
 
-async function threeMembers(server: MemberOptions, values: Values, warmMinutes: number): Promise<readonly Figure[]> {
-  const trio = await Trio.start(server);
+async function threeMembers(
+  server: MemberOptions,
+  values: Values,
+  warmMinutes: number,
+  security?: Security,
+): Promise<readonly Figure[]> {
+  const trio = await (security?.startTrio(server, "/registry/") ?? Trio.start(server));
   try {
-    const phases = await runLoad(trio.members, values, warmMinutes * periodsPerMinute + 1);
-    const name = `3 members, ordinary load, ${values}`;
+    const phases = await runLoad(trio.members, values, warmMinutes * periodsPerMinute + 1, security);
+    const name = `3 ${security === undefined ? "" : "secured "}members, ordinary load, ${values}`;
     const start = figuresOf(`${name}, first 20 s`, phases[1] as Phase, {});
     if (warmMinutes === 0) return start;
     return [...start, ...figuresOf(`${name}, after ${warmMinutes} min`, phases.at(-1) as Phase, warmTargets[values])];
@@ -106,9 +117,14 @@ async function smallContainer(server: MemberOptions, cores: number): Promise<rea
 }
 
 /** Returns the phase that stores the values, and then the periods. */
-async function runLoad(members: readonly Member[], values: Values, periods: number): Promise<readonly Phase[]> {
+async function runLoad(
+  members: readonly Member[],
+  values: Values,
+  periods: number,
+  security?: Security,
+): Promise<readonly Phase[]> {
   const cpuSeconds = (): number => members.reduce((sum, member) => sum + member.cpuSeconds(), 0);
-  const words = [`-periods=${periods}`, ...members.map(({ endpoint }) => endpoint)];
+  const words = [`-periods=${periods}`, ...(security?.loadFlags ?? []), ...members.map(({ endpoint }) => endpoint)];
   const load = spawn(goProgram("ordinaryload"), words, { stdio: ["pipe", "pipe", "inherit"] });
   const closed = once(load, "close");
   await sendRecords(values === "pods" ? allRecords(pods, podCount, 2) : [], load.stdin);

@@ -6,11 +6,11 @@
  */
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { type ApiServer, kubeApiserver, withApiServer } from "../../harness/clients/kubernetes.js";
+import { OpensslAuthority } from "../../harness/kubernetes/node/certificates.js";
 import { Trio } from "../../harness/measurement/trio.js";
 import type { CertificateFiles, Member, MemberOptions } from "../../harness/member.js";
 import { type Figure, medianLines, type RunOptions } from "../figures.js";
@@ -150,14 +150,6 @@ function kubeadmFlags({ ca, certificate, key }: Credentials): readonly string[] 
 
 /** The keys are RSA-2048, as kubeadm's are. That matters, because an API server opens a connection for each resource. */
 function makeCredentials(directory: string): Credentials {
-  const issue = (name: string, rest: string): void => {
-    const request = `req -x509 -config /dev/null -noenc -newkey rsa:2048 -subj /CN=${name}`;
-    const words = `${request} -out ${name}.crt -keyout ${name}.key ${rest}`.split(" ");
-    execFileSync("openssl", words, { cwd: directory, stdio: "pipe" });
-  };
-  issue("ca", "-addext basicConstraints=critical,CA:TRUE -addext keyUsage=keyCertSign");
-  const uses = "-addext subjectAltName=IP:127.0.0.1 -addext extendedKeyUsage=serverAuth,clientAuth";
-  issue("node", `${uses} -CA ca.crt -CAkey ca.key`);
-  const path = (name: string): string => join(directory, name);
-  return { directory, ca: path("ca.crt"), certificate: path("node.crt"), key: path("node.key") };
+  const authority = new OpensslAuthority(directory, "rsa");
+  return { directory, ca: authority.certificate, ...authority.sign("node") };
 }

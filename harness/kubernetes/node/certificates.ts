@@ -1,6 +1,6 @@
 /**
- * A certificate authority with keys on the curve P-256, as the chart asks of cert-manager. The other tests' authority uses
- * P-521, whose handshakes cost so much more that a dozen members on a busy machine do not finish them in time.
+ * A certificate authority with keys on the curve P-256, as the chart asks of cert-manager, or with RSA-2048 keys. The other
+ * tests' authority uses P-521, whose handshakes cost so much more that a dozen members on a busy machine do not finish them in time.
  */
 
 import { execFileSync } from "node:child_process";
@@ -12,12 +12,16 @@ export interface KeyPairFiles {
   readonly key: string;
 }
 
+const keyKinds = { ec: "ec -pkeyopt ec_paramgen_curve:P-256", rsa: "rsa:2048" } as const;
+
 export class OpensslAuthority {
   /** The path of its own certificate, `ca.crt`. */
   readonly certificate: string;
   readonly #directory: string;
+  readonly #keyKind: keyof typeof keyKinds;
 
-  constructor(directory: string) {
+  constructor(directory: string, keyKind: keyof typeof keyKinds = "ec") {
+    this.#keyKind = keyKind;
     this.#directory = directory;
     this.certificate = this.#issue("ca", ["basicConstraints=critical,CA:TRUE", "keyUsage=keyCertSign"], []).certificate;
   }
@@ -31,9 +35,7 @@ export class OpensslAuthority {
 
   #issue(name: string, extensions: readonly string[], issuer: readonly string[]): KeyPairFiles {
     const [certificate, key] = [join(this.#directory, `${name}.crt`), join(this.#directory, `${name}.key`)];
-    const request = "req -x509 -config /dev/null -days 365 -noenc -newkey ec -pkeyopt ec_paramgen_curve:P-256".split(
-      " ",
-    );
+    const request = `req -x509 -config /dev/null -days 365 -noenc -newkey ${keyKinds[this.#keyKind]}`.split(" ");
     const own = ["-subj", `/CN=${name}`, "-out", certificate, "-keyout", key];
     const added = extensions.flatMap((extension) => ["-addext", extension]);
     execFileSync("openssl", [...request, ...own, ...added, ...issuer], { cwd: this.#directory, stdio: "pipe" });

@@ -1,7 +1,7 @@
 // Command ordinaryload is the load of a small Kubernetes, for the benchmark (bench/ordinary.ts). It uses Go's client in
 // its default configuration, and prints one line of JSON for each phase.
 //
-//	ordinaryload [-periods 1] ENDPOINT...
+//	ordinaryload [-periods 1] [-cacert FILE -cert FILE -key FILE] ENDPOINT...
 //
 // The first phase stores 15,000 random values of 3 kB in transactions of 100. Each later one is a period of 20 s with
 // 100 guarded updates and 100 gets a second, a watch with previous values, a list of all keys in pages of 500 every
@@ -14,19 +14,15 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"log"
-	"os"
-	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"etcd-ts.dev/interop/loads"
 	"etcd-ts.dev/interop/records"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 )
 
 const (
@@ -51,57 +47,30 @@ type phase struct {
 	ListMs float64 `json:"listMs"`
 }
 
-// Latencies count from when a call was due, however slow the server is.
-type latencies struct {
-	mutex sync.Mutex
-	ms    []float64
-}
-
-func (l *latencies) add(due time.Time) {
-	l.mutex.Lock()
-	defer l.mutex.Unlock()
-	l.ms = append(l.ms, msSince(due))
-}
-
-// Returns the median and the 99th percentile of the latencies since the last call.
-func (l *latencies) take() (p50, p99 float64) {
-	l.mutex.Lock()
-	defer l.mutex.Unlock()
-	ms := l.ms
-	if l.ms = nil; len(ms) == 0 {
-		log.Fatal("no call of one kind ended in a whole period")
-	}
-	slices.Sort(ms)
-	return ms[len(ms)/2], ms[len(ms)*99/100]
-}
-
 type load struct {
 	client               *clientv3.Client
 	revisions            []atomic.Int64
-	updates, gets, lists latencies
+	updates, gets, lists loads.Latencies
 	updated, watched     atomic.Int64
 	compactAt            atomic.Int64
 }
 
 func main() {
 	flag.Parse()
-	client, err := clientv3.New(clientv3.Config{Endpoints: flag.Args(), Logger: zap.NewNop()})
-	must(err)
 	if len(given) > 0 {
 		keys, txnPuts = len(given)/2, 50
 	}
-	l := &load{client: client, revisions: make([]atomic.Int64, keys)}
-	output := json.NewEncoder(os.Stdout)
+	l := &load{client: loads.Connect(flag.Args()), revisions: make([]atomic.Int64, keys)}
 	began := time.Now()
 	l.fill()
-	must(output.Encode(phase{Ms: msSince(began)}))
+	loads.Print(phase{Ms: loads.MsSince(began)})
 
 	began = time.Now()
 	go l.watch()
-	go every(began, 10*time.Millisecond, l.update)
-	go every(began.Add(5*time.Millisecond), 10*time.Millisecond, l.get)
-	go every(began, 5*time.Second, l.list)
-	go every(began, 14*time.Second, l.compact)
+	go loads.Every(began, 10*time.Millisecond, l.update)
+	go loads.Every(began.Add(5*time.Millisecond), 10*time.Millisecond, l.get)
+	go loads.Every(began, 5*time.Second, l.list)
+	go loads.Every(began, 14*time.Second, l.compact)
 	for i := range *periods {
 		updated := l.updated.Load()
 		time.Sleep(time.Until(began.Add(time.Duration(i+1) * period)))
@@ -109,10 +78,10 @@ func main() {
 			log.Fatalf("the watch has %d events a period after %d updates", watched, updated)
 		}
 		p := phase{Ms: period.Seconds() * 1000}
-		p.UpdateP50Ms, p.UpdateP99Ms = l.updates.take()
-		_, p.GetP99Ms = l.gets.take()
-		p.ListMs, _ = l.lists.take()
-		must(output.Encode(p))
+		p.UpdateP50Ms, p.UpdateP99Ms = l.updates.Take()
+		_, p.GetP99Ms = l.gets.Take()
+		p.ListMs, _ = l.lists.Take()
+		loads.Print(p)
 	}
 }
 
@@ -145,7 +114,7 @@ func (l *load) do(op clientv3.Op) clientv3.OpResponse {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	response, err := l.client.Do(ctx, op)
-	must(err)
+	loads.Must(err)
 	return response
 }
 
@@ -172,7 +141,7 @@ func (l *load) update(count int, due time.Time) {
 	}
 	l.revisions[number].Store(response.Header.Revision)
 	l.updated.Add(1)
-	l.updates.add(due)
+	l.updates.Add(due)
 }
 
 func (l *load) get(count int, due time.Time) {
@@ -182,7 +151,7 @@ func (l *load) get(count int, due time.Time) {
 	if len(kvs) != 1 || kvs[0].ModRevision < written || !isValueOf(number, kvs[0].Value) {
 		log.Fatalf("a get of %s is missing or stale", key(number))
 	}
-	l.gets.add(due)
+	l.gets.Add(due)
 }
 
 // All pages are read at the revision of the first, as Kubernetes does.
@@ -200,42 +169,23 @@ func (l *load) list(_ int, due time.Time) {
 	if seen != keys {
 		log.Fatalf("a list has %d of %d keys", seen, keys)
 	}
-	l.lists.add(due)
+	l.lists.Add(due)
 }
 
 // Keeps one interval of history.
 func (l *load) compact(int, time.Time) {
-	if revision := l.compactAt.Swap(l.do(clientv3.OpGet("x")).Get().Header.Revision); revision > 0 {
+	if revision := l.compactAt.Swap(l.do(clientv3.OpGet(prefix)).Get().Header.Revision); revision > 0 {
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
 		_, err := l.client.Compact(ctx, revision)
-		must(err)
+		loads.Must(err)
 	}
 }
 
 func (l *load) watch() {
 	from := clientv3.WithRev(l.revisions[keys-1].Load() + 1)
 	for response := range l.client.Watch(context.Background(), prefix, clientv3.WithPrefix(), clientv3.WithPrevKV(), from) {
-		must(response.Err())
+		loads.Must(response.Err())
 		l.watched.Add(int64(len(response.Events)))
-	}
-}
-
-// Each call begins on schedule, even if the one before it has not ended.
-func every(first time.Time, interval time.Duration, call func(count int, due time.Time)) {
-	for count := 0; ; count++ {
-		due := first.Add(time.Duration(count) * interval)
-		time.Sleep(time.Until(due))
-		go call(count, due)
-	}
-}
-
-func msSince(then time.Time) float64 {
-	return time.Since(then).Seconds() * 1000
-}
-
-func must(err error) {
-	if err != nil {
-		log.Fatal(err)
 	}
 }
