@@ -27,6 +27,8 @@ type Heal = () => unknown;
 export interface Fault {
   /** The victim cannot serve while it is in force, so `doctor` must not report a healthy cluster. */
   readonly isOutage?: boolean;
+  /** It may keep renewals from the leader for longer than a lease lasts, so leases may expire. */
+  readonly delaysRenewals?: boolean;
   /** Returns what ends it, unless the cluster has to recover by itself. */
   inject(scene: Scene): Promise<Heal | undefined> | Heal | undefined;
 }
@@ -87,17 +89,18 @@ export const memberFaults: Readonly<Record<string, Fault>> = {
   stop: { isOutage: true, inject: ({ victim }) => stopped([victim], "SIGTERM") },
   "kill all": { isOutage: true, inject: ({ site }) => stopped(site.members, "SIGKILL") },
   freeze: {
+    delaysRenewals: true,
     isOutage: true,
     inject: ({ victim }) => {
       victim.service.signal("SIGSTOP");
       return () => victim.service.signal("SIGCONT");
     },
   },
-  partition: { inject: (scene) => dropPackets(scene, 1) },
-  "packet loss": { inject: (scene) => dropPackets(scene, 0.3) },
-  "slow disk": { inject: ({ victim, draw }) => disturbDisk(victim, `slow ${200 + draw(4000)}`) },
-  "stalled disk": { inject: ({ victim }) => disturbDisk(victim, "hold") },
-  "full disk": { inject: ({ victim }) => disturbDisk(victim, "full") },
+  partition: { delaysRenewals: true, inject: (scene) => dropPackets(scene, 1) },
+  "packet loss": { delaysRenewals: true, inject: (scene) => dropPackets(scene, 0.3) },
+  "slow disk": { delaysRenewals: true, inject: ({ victim, draw }) => disturbDisk(victim, `slow ${200 + draw(4000)}`) },
+  "stalled disk": { delaysRenewals: true, inject: ({ victim }) => disturbDisk(victim, "hold") },
+  "full disk": { delaysRenewals: true, inject: ({ victim }) => disturbDisk(victim, "full") },
   // A clock that is behind finds the certificates not yet valid. The correction is a second step.
   "clock step": {
     inject: ({ site, victim, draw }) => {
@@ -116,6 +119,7 @@ export const memberFaults: Readonly<Record<string, Fault>> = {
   },
   "flipped bit": { inject: (scene) => offline(scene.victim, () => flipBit(scene, scene.victim)) },
   "two flipped bits": {
+    delaysRenewals: true,
     inject: async (scene) => {
       const damaged = [scene.victim, ...scene.others.slice(0, 1)];
       await Promise.all(damaged.map((machine) => offline(machine, () => flipBit(scene, machine))));
@@ -168,6 +172,7 @@ export const otherFaults: Readonly<Record<string, Fault>> = {
     },
   },
   "DNS outage": {
+    delaysRenewals: true,
     inject: ({ site, victim }) => {
       const name = new URL(victim.clientUrl).hostname;
       const entry = site.dns.names.get(name) ?? {};

@@ -11,7 +11,7 @@ import { loadPrefix, type Programs } from "./programs.js";
 import type { Machine, Site } from "./site.js";
 
 /** Only ends a run that hangs. */
-const patienceMs = 180_000;
+export const patienceMs = 180_000;
 
 interface Diagnosis {
   readonly members: readonly { readonly name: string; readonly isLearner: boolean }[];

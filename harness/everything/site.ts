@@ -12,6 +12,7 @@ import { MockS3 } from "../backups/mock-s3.js";
 import { Authority } from "../certificates/authority.js";
 import { type Host, Network } from "../cluster/network.js";
 import { FaultyDisk, SteppedClock } from "../disk-faults/shim.js";
+import { OpensslAuthority } from "../kubernetes/node/certificates.js";
 import { type CertificateFiles, memberEnvironment } from "../member.js";
 import { MockDns } from "../network/mock-dns.js";
 import { foreignPrograms, repository } from "../repository.js";
@@ -43,6 +44,13 @@ export interface ToolResult {
   readonly output: string;
 }
 
+export interface SiteOptions {
+  /** Whether the backups are encrypted. */
+  readonly isEncrypted: boolean;
+  /** Whether the certificates have RSA-2048 keys, and not P-521 keys. */
+  readonly hasRsaKeys: boolean;
+}
+
 export class Site {
   readonly network: Network;
   readonly dns: MockDns;
@@ -54,33 +62,39 @@ export class Site {
   readonly recipient: string | undefined;
   /** How many backup histories the cluster may have. */
   historiesMax = 1;
-  readonly #authority: Authority;
+  readonly #authority: Authority | OpensslAuthority;
   readonly #files: CertificateFiles;
   readonly #clients: Etcd[] = [];
   #size = 3;
 
   /** Only in namespaces of its own, whose resolver it redirects to its name server. */
-  static async create(directory: string, { isEncrypted }: { readonly isEncrypted: boolean }): Promise<Site> {
+  static async create(directory: string, { isEncrypted, hasRsaKeys }: SiteOptions): Promise<Site> {
     const network = Network.create();
     writeFileSync("/etc/resolv.conf", `nameserver ${network.ownAddress}\n`);
     const identity = await generateIdentity();
     writeFileSync(join(directory, "identity"), identity);
     const [dns, s3] = await Promise.all([MockDns.start(53, network.ownAddress), MockS3.start(network.ownAddress)]);
-    return new Site(directory, { network, dns, s3 }, isEncrypted ? await identityToRecipient(identity) : undefined);
+    const recipient = isEncrypted ? await identityToRecipient(identity) : undefined;
+    const authority = hasRsaKeys ? new OpensslAuthority(directory, "rsa") : new Authority(directory, "authority");
+    return new Site(directory, { network, dns, s3, recipient }, authority);
   }
 
-  private constructor(directory: string, parts: Pick<Site, "network" | "dns" | "s3">, recipient: string | undefined) {
+  private constructor(
+    directory: string,
+    parts: Pick<Site, "network" | "dns" | "s3" | "recipient">,
+    authority: Authority | OpensslAuthority,
+  ) {
     this.network = parts.network;
     this.dns = parts.dns;
     this.s3 = parts.s3;
     this.directory = directory;
-    this.recipient = recipient;
+    this.recipient = parts.recipient;
     writeFileSync(this.file("token"), "the token of this cluster");
     writeFileSync(this.file("password"), password);
     this.resize(this.#size);
     this.machines = Array.from({ length: machineCount }, (_, ordinal) => this.#machine(`etcd-${ordinal}`));
     this.dns.names.set(`proxy.${domain}`, { addresses: [this.network.ownAddress] });
-    this.#authority = new Authority(directory, "authority");
+    this.#authority = authority;
     this.#files = this.#authority.sign("member", [...this.dns.names.keys()]);
     this.proxies = [
       this.#proxy("gateway", 23_790, ["--retry-delay=1s"]),
