@@ -38,6 +38,7 @@ type put struct {
 var (
 	mutex        sync.Mutex
 	acknowledged []put
+	lastError    error
 )
 
 func main() {
@@ -70,11 +71,13 @@ func write(clients []*clientv3.Client, writer int) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Duration(100+10*writer)*time.Millisecond)
 		response, err := clients[(writer+count)%len(clients)].Put(ctx, key, key)
 		cancel()
+		mutex.Lock()
 		if err == nil {
-			mutex.Lock()
 			acknowledged = append(acknowledged, put{key, response.Header.Revision, time.Now()})
-			mutex.Unlock()
+		} else {
+			lastError = err
 		}
+		mutex.Unlock()
 		time.Sleep(pause)
 	}
 }
@@ -88,7 +91,8 @@ func more(count int) []put {
 	}
 	for goal, began := len(all())+count, time.Now(); len(all()) < goal; time.Sleep(5 * time.Millisecond) {
 		if time.Since(began) > patience {
-			log.Fatalf("fewer than %d puts succeeded in %v", count, patience)
+			mutex.Lock()
+			log.Fatalf("fewer than %d puts succeeded in %v; the last error was: %v", count, patience, lastError)
 		}
 	}
 	return all()
