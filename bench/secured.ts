@@ -16,6 +16,7 @@ export class Security {
   readonly #ca: string;
   readonly #member: CertificateFiles;
   readonly #user: CertificateFiles;
+  readonly #root: CertificateFiles;
 
   /** Makes the certificates, and removes them afterwards. Needs OpenSSL 3. */
   static async use<T>(parent: string, work: (security: Security) => Promise<T>): Promise<T> {
@@ -31,11 +32,15 @@ export class Security {
     this.#ca = authority.certificate;
     this.#member = authority.sign("member");
     this.#user = authority.sign(user);
+    this.#root = authority.sign("root");
   }
 
   /** For the load generators that are written in Go. */
   get loadFlags(): readonly string[] {
-    return [`-cacert=${this.#ca}`, `-cert=${this.#user.certificate}`, `-key=${this.#user.key}`];
+    return [
+      ...[`-cacert=${this.#ca}`, `-cert=${this.#user.certificate}`, `-key=${this.#user.key}`],
+      ...[`-root-cert=${this.#root.certificate}`, `-root-key=${this.#root.key}`],
+    ];
   }
 
   /** The user may read and write the keys with the prefix. */

@@ -20,14 +20,26 @@ var (
 	caFile   = flag.String("cacert", "", "the CA of the members; without it, the client does not use TLS")
 	certFile = flag.String("cert", "", "the client's certificate, whose common name is the user")
 	keyFile  = flag.String("key", "", "the key of that certificate")
+
+	rootCertFile = flag.String("root-cert", "", "the certificate of the user root")
+	rootKeyFile  = flag.String("root-key", "", "the key of that certificate")
 )
 
 // Connect returns Go's client in its default configuration, with TLS if the flags name certificates.
 func Connect(endpoints []string, options ...grpc.DialOption) *clientv3.Client {
+	return connect(endpoints, *certFile, *keyFile, options)
+}
+
+// ConnectAsRoot returns a client for the calls that only root may make.
+func ConnectAsRoot(endpoints []string) *clientv3.Client {
+	return connect(endpoints, *rootCertFile, *rootKeyFile, nil)
+}
+
+func connect(endpoints []string, certFile, keyFile string, options []grpc.DialOption) *clientv3.Client {
 	config := clientv3.Config{Endpoints: endpoints, DialOptions: options, Logger: zap.NewNop()}
 	var err error
 	if *caFile != "" {
-		config.TLS, err = transport.TLSInfo{TrustedCAFile: *caFile, CertFile: *certFile, KeyFile: *keyFile}.ClientConfig()
+		config.TLS, err = transport.TLSInfo{TrustedCAFile: *caFile, CertFile: certFile, KeyFile: keyFile}.ClientConfig()
 		Must(err)
 	}
 	client, err := clientv3.New(config)

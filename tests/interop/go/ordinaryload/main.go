@@ -1,7 +1,7 @@
 // Command ordinaryload is the load of a small Kubernetes, for the benchmark (bench/ordinary.ts). It uses Go's client in
 // its default configuration, and prints one line of JSON for each phase.
 //
-//	ordinaryload [-periods 1] [-cacert FILE -cert FILE -key FILE] ENDPOINT...
+//	ordinaryload [-periods 1] [-cacert FILE -cert FILE -key FILE -root-cert FILE -root-key FILE] ENDPOINT...
 //
 // The first phase stores 15,000 random values of 3 kB in transactions of 100. Each later one is a period of 20 s with
 // 100 guarded updates and 100 gets a second, a watch with previous values, a list of all keys in pages of 500 every
@@ -48,7 +48,7 @@ type phase struct {
 }
 
 type load struct {
-	client               *clientv3.Client
+	client, root         *clientv3.Client
 	revisions            []atomic.Int64
 	updates, gets, lists loads.Latencies
 	updated, watched     atomic.Int64
@@ -60,7 +60,7 @@ func main() {
 	if len(given) > 0 {
 		keys, txnPuts = len(given)/2, 50
 	}
-	l := &load{client: loads.Connect(flag.Args()), revisions: make([]atomic.Int64, keys)}
+	l := &load{client: loads.Connect(flag.Args()), root: loads.ConnectAsRoot(flag.Args()), revisions: make([]atomic.Int64, keys)}
 	began := time.Now()
 	l.fill()
 	loads.Print(phase{Ms: loads.MsSince(began)})
@@ -172,12 +172,12 @@ func (l *load) list(_ int, due time.Time) {
 	l.lists.Add(due)
 }
 
-// Keeps one interval of history.
+// Keeps one interval of history. Only root may compact.
 func (l *load) compact(int, time.Time) {
 	if revision := l.compactAt.Swap(l.do(clientv3.OpGet(prefix)).Get().Header.Revision); revision > 0 {
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
-		_, err := l.client.Compact(ctx, revision)
+		_, err := l.root.Compact(ctx, revision)
 		loads.Must(err)
 	}
 }
