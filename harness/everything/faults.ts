@@ -103,6 +103,7 @@ export const memberFaults: Readonly<Record<string, Fault>> = {
   "full disk": { delaysRenewals: true, inject: ({ victim }) => disturbDisk(victim, "full") },
   // A clock that is behind finds the certificates not yet valid. The correction is a second step.
   "clock step": {
+    delaysRenewals: true,
     inject: ({ site, victim, draw }) => {
       const machines = draw(2) === 0 ? [victim] : site.members;
       const step = (seconds: number): void => {
