@@ -67,6 +67,17 @@ test("a near peer gets few connections, and keeps them", async () => {
   expect(seen.handshakesMax).toBe(poolLimits.handshakes);
 });
 
+test("a connection that never carries a request is closed before the peer would time it out", async () => {
+  const { clock, connections, request } = setup({});
+  request(1);
+  await clock.advance(100);
+  // The first connection serves both requests while the second one is being opened.
+  const results = request(2);
+  await clock.advance(9000);
+  expect(succeeded(results)).toBe(2);
+  expect(connections.map(({ isOpen }) => isOpen)).toEqual([true, false]);
+});
+
 test("a distant peer gets more, also one that was near a moment ago", async () => {
   const { peer, clock, connections, seen, request } = setup({});
   request(1);

@@ -12,6 +12,11 @@ export const poolLimits = {
   handshakes: 6,
   /** After this time a handshake fails. Source: etcd transport.go TLSHandshakeTimeout. */
   handshakeMs: 10_000,
+  /**
+   * A connection that has not carried a request yet is closed after this time. After 10 s the peer would end it with
+   * status 408 and a warning, and a request that was sent just then would fail.
+   */
+  unusedMs: 5000,
   /** A group opens this many connections without any sign that the peer responds. */
   initialConnections: 6,
   /** Of one group. Further requests wait. Source: etcd timeout_transport.go MaxIdleConnsPerHost. */
@@ -60,6 +65,8 @@ interface Link<C, Result> {
   /** It may be dead, so it does not count among the group's connections. */
   isSuspect: boolean;
   job: Job<C, Result> | undefined;
+  /** Runs until its first request. */
+  unusedTimer?: Timer;
 }
 
 export class ConnectionPool<C extends Connection, Result> {
@@ -217,7 +224,7 @@ class Group<C extends Connection, Result> {
   }
 
   #connected(connection: C): void {
-    const link = { connection, heardAtMs: this.#clock.now(), isSuspect: false, job: undefined };
+    const link: Link<C, Result> = { connection, heardAtMs: this.#clock.now(), isSuspect: false, job: undefined };
     this.#links.add(link);
     if (connection === this.#trial) {
       const job = first(this.#overdue);
@@ -225,6 +232,10 @@ class Group<C extends Connection, Result> {
       this.#trial = undefined;
     }
     this.#idle.push(link);
+    link.unusedTimer = this.#clock.setTimer(poolLimits.unusedMs, () => {
+      this.#idle = this.#idle.filter((other) => other !== link);
+      this.#drop(link);
+    });
   }
 
   /** The requests go on waiting if another connection may serve them. */
@@ -255,6 +266,7 @@ class Group<C extends Connection, Result> {
 
   #send(link: Link<C, Result>, job: Job<C, Result>): void {
     const sentAtMs = this.#clock.now();
+    link.unusedTimer?.cancel();
     this.#unqueue(job);
     if (job.links.size > 0) job.isRepeated = true;
     else {
@@ -372,6 +384,7 @@ class Group<C extends Connection, Result> {
   }
 
   #drop(link: Link<C, Result>): void {
+    link.unusedTimer?.cancel();
     this.#setSuspect(link, false);
     this.#links.delete(link);
     link.connection.close();
