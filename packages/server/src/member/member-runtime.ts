@@ -102,7 +102,8 @@ export class MemberRuntime {
       tickMs: parts.settings.heartbeatMs,
     });
     this.quarantine = this.#makeQuarantine();
-    this.watchHub = new WatchHub(parts.mvcc, { ...parts.watch, onWork: () => this.background.syncWatchers() });
+    const onWork = (): void => this.background.syncWatchers();
+    this.watchHub = new WatchHub(parts.mvcc, { heldBytesMax: queueBytes, ...parts.watch, onWork });
     this.watchHub.follow(parts.mvcc);
     this.#progress = this.#makeProgressTimer();
     this.watchSends = new WatchSendTimes(parts.metrics);

@@ -7,6 +7,8 @@
 /** A stream that holds this many undelivered events, or bytes of them, takes no more: its watchers fall behind. */
 export const streamEventsMax = 16_384;
 export const streamBytesMax: number = 8 * 1024 * 1024;
+/** A stream may hold this much even when the budget of all streams is used up. */
+export const streamBytesMin: number = 32 * 1024;
 
 /** Waiting responses of one watcher are merged up to this many events and bytes. */
 export const mergedEventsMax = 1000;
@@ -34,6 +36,9 @@ export const syncBytesMax: number = 1024 * 1024;
 
 /** Once so many bytes of events of an unfinished revision were collected for a watcher, only the bytes are kept. */
 export const packedBytesMin: number = mergedBytesMax;
+
+/** From this size of its events on, a response refers to their bytes and is no copy, so that streams share them. */
+export const sharedEventBytesMin: number = 16 * 1024;
 
 /** Bytes of events share arrays of this size; an event of a quarter of it or more gets its own. */
 export const eventSlabBytes: number = 32 * 1024;

@@ -37,6 +37,7 @@ import {
 } from "./limits.js";
 import { PackedEvents } from "./packed-events.js";
 import type { Change, Publisher, WatchSource } from "./source.js";
+import { WatchBudget } from "./watch-budget.js";
 import { keyOfRow, WatchEvent } from "./watch-event.js";
 import { type StreamLimits, type WatchBatch, WatchStream, type WatchStreamOptions } from "./watch-stream.js";
 import { Watcher, type WatchSpec } from "./watcher.js";
@@ -47,6 +48,8 @@ export interface WatchHubOptions {
   readonly onWork?: () => void;
   /** Limits of the streams that are opened without any; defaults in limits.ts. */
   readonly streamLimits?: StreamLimits;
+  /** @internal The budget for the unread events of all streams. By default there is none. */
+  readonly heldBytesMax?: number;
   /** Limits of one catch-up round and step; defaults in limits.ts. */
   readonly syncWatchersMax?: number;
   readonly syncRevisionsMax?: number;
@@ -63,6 +66,7 @@ export class WatchHub {
   readonly #syncBytesMax: number;
   readonly #packedBytesMin: number;
 
+  readonly #budget: WatchBudget;
   readonly #streams = new Set<WatchStream>();
   readonly #progressDeadlines = new DeadlineHeap<WatchStream>();
   readonly #synced = new WatcherGroup();
@@ -84,6 +88,7 @@ export class WatchHub {
     this.#revision = source.currentRevision();
     this.#onWork = options?.onWork ?? (() => {});
     this.#streamLimits = { eventsMax: streamEventsMax, bytesMax: streamBytesMax, ...options?.streamLimits };
+    this.#budget = new WatchBudget(options?.heldBytesMax ?? Number.POSITIVE_INFINITY);
     this.#syncWatchersMax = options?.syncWatchersMax ?? syncWatchersMax;
     this.#syncRevisionsMax = options?.syncRevisionsMax ?? syncRevisionsMax;
     this.#syncBytesMax = options?.syncBytesMax ?? syncBytesMax;
@@ -99,7 +104,7 @@ export class WatchHub {
   // Streams and watchers.
 
   openStream(options: WatchStreamOptions): WatchStream {
-    const stream = new WatchStream(this, { ...this.#streamLimits, ...options });
+    const stream = new WatchStream(this, { ...this.#streamLimits, ...options }, this.#budget);
     this.#streams.add(stream);
     this.#progressDeadlines.set(stream, options.nowMs + options.progressIntervalMs);
     return stream;
@@ -164,7 +169,7 @@ export class WatchHub {
     const matched = changes.length === 1 ? this.#matchOne(changes[0] as Change) : this.#matchAll(changes);
     for (const watcher of matched) {
       watcher.minRevision = revision + 1;
-      if (!this.#deliver(watcher)) this.#synced.delete(watcher);
+      if (!this.#deliver(watcher, revision)) this.#synced.delete(watcher);
     }
   }
 
@@ -314,6 +319,11 @@ export class WatchHub {
     return this.#eventsTotal;
   }
 
+  /** @internal See `WatchBudget`. */
+  get heldBytes(): number {
+    return this.#budget.heldBytes;
+  }
+
   /** Events that are queued on streams now. */
   pendingEvents(): number {
     let pending = 0;
@@ -327,7 +337,7 @@ export class WatchHub {
     const current = this.#source.currentRevision();
     for (const [watcher, batch] of stream.victims) {
       if (stream.isFull) return;
-      stream.victims.delete(watcher);
+      stream.removeVictim(watcher);
       stream.pushEvents(watcher, batch);
       this.#eventsTotal += batch.events.length;
       if (watcher.minRevision <= current) this.#becomeWaiting(watcher);
@@ -358,8 +368,7 @@ export class WatchHub {
         this.#becomeSynced(watcher);
       } else if (watcher.stream.isFull && this.#queue.within === undefined) {
         this.#leaveQueue(watcher);
-        watcher.state = "parked";
-        watcher.stream.parked.add(watcher);
+        park(watcher);
       } else if (lo === undefined || watcher.minRevision < lo) lo = watcher.minRevision;
     }
     return lo;
@@ -373,8 +382,9 @@ export class WatchHub {
     assert(next > lo, "a catch-up step covers a revision at least");
     for (const watcher of this.#queue.round) {
       if (watcher.minRevision >= next) continue;
+      const from = watcher.minRevision;
       watcher.minRevision = next;
-      if (!this.#deliver(watcher)) this.#leaveQueue(watcher);
+      if (!this.#deliver(watcher, from)) this.#leaveQueue(watcher);
       else if (next > current) {
         this.#leaveQueue(watcher);
         this.#becomeSynced(watcher);
@@ -395,12 +405,14 @@ export class WatchHub {
     let rows = 0;
     let revisions = 0;
     let bytes = 0;
+    const { streamBytes } = this.#budget;
+    let isBatchFull = within !== undefined;
     let next: number | undefined = limits.current + 1;
     const withPrevious: WatchEvent[] = [];
     this.#source.scanRecords(from.main, from.sub, next, (rowMain, sub, tombstone, value) => {
       const isNewRevision = rowMain !== main;
       const isSpent = rows >= limits.rowsMax || bytes >= this.#syncBytesMax;
-      if (isSpent || (isNewRevision && (within !== undefined || revisions >= this.#syncRevisionsMax))) {
+      if (isSpent || (isNewRevision && (isBatchFull || revisions >= this.#syncRevisionsMax))) {
         next = isNewRevision || revisions > 1 ? rowMain : undefined;
         if (next === undefined) this.#queue.within = { main, sub };
         return false;
@@ -419,6 +431,7 @@ export class WatchHub {
         watcher.collected ??= [];
         watcher.collected.push(event);
         watcher.collectedBytes += event.bytes(false).length;
+        if (watcher.collectedBytes >= streamBytes) isBatchFull = true;
         bytes += value.length;
         if (watcher.prevKv) isPreviousWanted = true;
       });
@@ -438,8 +451,9 @@ export class WatchHub {
   #loadPreviousWithin(events: readonly WatchEvent[]): number | undefined {
     let bytes = 0;
     let revision = 0;
+    const bytesMax = Math.min(this.#syncBytesMax, this.#budget.streamBytes);
     for (const event of events) {
-      if (event.revision !== revision && bytes >= this.#syncBytesMax) return event.revision;
+      if (event.revision !== revision && bytes >= bytesMax) return event.revision;
       revision = event.revision;
       event.loadPrevious(this.#source, this.#slab);
       bytes += event.bytes(true).length;
@@ -448,16 +462,21 @@ export class WatchHub {
   }
 
   /**
-   * Queues the watcher's collected events, up to its `minRevision`. If its stream is full, the watcher becomes a victim
-   * and this returns false; the caller must then remove it from its group.
+   * Queues the watcher's collected events, which are those from revision `from` up to its `minRevision`. If its stream is
+   * full, the watcher falls behind and this returns false; the caller must then remove it from its group.
    */
-  #deliver(watcher: Watcher): boolean {
+  #deliver(watcher: Watcher, from: number): boolean {
     const batch = this.#takeCollected(watcher);
     if (batch === undefined) return true;
     const { stream } = watcher;
     if (stream.isFull) {
-      watcher.state = "victim";
-      stream.victims.set(watcher, batch);
+      if (this.#budget.hasRoomFor(batch.bytes)) {
+        watcher.state = "victim";
+        stream.addVictim(watcher, batch);
+      } else {
+        watcher.minRevision = from;
+        park(watcher);
+      }
       return false;
     }
     stream.pushEvents(watcher, batch);
@@ -525,6 +544,11 @@ export class WatchHub {
     if (watcher.state === "synced") this.#synced.delete(watcher);
     else if (watcher.state === "waiting" || watcher.state === "syncing") this.#leaveQueue(watcher);
   }
+}
+
+function park(watcher: Watcher): void {
+  watcher.state = "parked";
+  watcher.stream.parked.add(watcher);
 }
 
 function forgetCollected(watcher: Watcher): void {

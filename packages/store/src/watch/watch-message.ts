@@ -6,6 +6,7 @@
 
 import { assert, encodeUtf8, sizeBigInt, sizeNumber, writeBigInt, writeNumber } from "@etcd-ts/api";
 import { writePieces } from "../records/pieces.js";
+import { sharedEventBytesMin } from "./limits.js";
 import { type PackedEvents, visitRuns } from "./packed-events.js";
 import type { HeaderFields } from "./response-headers.js";
 import type { WatchEvent } from "./watch-event.js";
@@ -19,7 +20,7 @@ export interface WatchResponse {
   /** Writes exactly `sizeBytes` bytes at `offset`. Call it before the stream's next `next`. */
   write(target: Uint8Array, offset: number): void;
   /** The same bytes as arrays that no longer change; given for a large response, so that it need not be copied. */
-  readonly pieces?: readonly Uint8Array[];
+  readonly pieces?: readonly Uint8Array[] | undefined;
 }
 
 /** Events and bytes of one response. */
@@ -189,16 +190,17 @@ export class EventsResponse implements WatchResponse {
     this.sizeBytes = envelopeBytes(message.watcher, header, piece.isFragment) + piece.eventBytes;
   }
 
+  get pieces(): readonly Uint8Array[] | undefined {
+    if (this.sizeBytes < sharedEventBytesMin * this.eventCount) return undefined;
+    const { watcher, events } = this.#message;
+    const envelope = new Uint8Array(envelopeBytes(watcher, this.#header, this.#isFragment));
+    this.#writeEnvelope(envelope, 0);
+    return [envelope, ...events.slice(this.#lo, this.#hi).map((event) => event.bytes(watcher.prevKv))];
+  }
+
   write(target: Uint8Array, offset: number): void {
     const { watcher, events } = this.#message;
-    target.set(this.#header, offset);
-    let at = offset + this.#header.length;
-    const idField = watcher.idField;
-    for (let index = 0; index < idField.length; index++) target[at++] = idField[index] as number;
-    if (this.#isFragment) {
-      target[at++] = fragmentTag;
-      target[at++] = 1;
-    }
+    let at = this.#writeEnvelope(target, offset);
     if (this.#hi - this.#lo >= joinedEventsMin) {
       // For small events the cost of a copy is mostly its overhead, so adjacent events are copied together.
       const options = { lo: this.#lo, hi: this.#hi, withPrevious: watcher.prevKv };
@@ -214,6 +216,19 @@ export class EventsResponse implements WatchResponse {
       }
     }
     assert(at === offset + this.sizeBytes, "a response has the size it was given");
+  }
+
+  /** Writes what precedes the events, and returns its end. */
+  #writeEnvelope(target: Uint8Array, offset: number): number {
+    target.set(this.#header, offset);
+    let at = offset + this.#header.length;
+    const { idField } = this.#message.watcher;
+    for (let index = 0; index < idField.length; index++) target[at++] = idField[index] as number;
+    if (this.#isFragment) {
+      target[at++] = fragmentTag;
+      target[at++] = 1;
+    }
+    return at;
   }
 }
 

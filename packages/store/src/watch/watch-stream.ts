@@ -3,8 +3,8 @@
  * id.
  *  The rpc layer takes responses with `next` for as long as its connection accepts data, and `onReady` signals when
  *  there are more. While it does not take, further events of a watcher are merged into its waiting message; when the
- *  stream is full (see limits.ts), watchers fall behind and catch up from the store once it drains. Nothing is ever
- *  skipped: a watcher gets every event, or a cancellation.
+ *  stream is full (see limits.ts and watch-budget.ts), watchers fall behind and catch up from the store once it drains.
+ *  Nothing is ever skipped: a watcher gets every event, or a cancellation.
  *  There is one queue for replies, events and progress. So a watcher's `created` precedes its events without further
  *  care, and a progress notification is preceded by all it promises.
  */
@@ -13,6 +13,7 @@ import { assert } from "@etcd-ts/api";
 import { mergedBytesMax, mergedEventsMax, responseEventBytesMax, streamRepliesMax } from "./limits.js";
 import { PackedEvents } from "./packed-events.js";
 import type { HeaderFields } from "./response-headers.js";
+import type { WatchBudget } from "./watch-budget.js";
 import type { WatchEvent } from "./watch-event.js";
 import {
   EventsMessage,
@@ -75,6 +76,7 @@ const defaultResponseLimits: ResponseLimits = { eventsMax: Number.POSITIVE_INFIN
 export class WatchStream {
   readonly progressIntervalMs: number;
   readonly #owner: StreamOwner;
+  readonly #budget: WatchBudget;
   readonly #fragmentBytes: number;
   readonly #responseLimits: ResponseLimits;
   readonly #eventsMax: number;
@@ -85,6 +87,8 @@ export class WatchStream {
   #last: QueuedMessage | undefined;
   #queuedEvents = 0;
   #queuedBytes = 0;
+  /** The events of the message that was taken last. The connection holds them until it asks for another. */
+  #sendingBytes = 0;
   #queuedReplies = 0;
   /** Increases with each stream-wide progress notification. */
   #epoch = 0;
@@ -95,7 +99,7 @@ export class WatchStream {
   #isClosed = false;
 
   // Owned by the hub.
-  /** Batches that found the stream full, in the order they came. */
+  /** Batches that found the stream full, in the order they came. `addVictim` and `removeVictim` change them. */
   readonly victims: Map<Watcher, WatchBatch> = new Map();
   /** Watchers that are behind and wait for the stream to drain. */
   readonly parked: Set<Watcher> = new Set();
@@ -103,8 +107,9 @@ export class WatchStream {
   dueMs = 0;
   position = -1;
 
-  constructor(owner: StreamOwner, options: WatchStreamOptions & Required<StreamLimits>) {
+  constructor(owner: StreamOwner, options: WatchStreamOptions & Required<StreamLimits>, budget: WatchBudget) {
     this.#owner = owner;
+    this.#budget = budget;
     this.progressIntervalMs = options.progressIntervalMs;
     this.#fragmentBytes = options.fragmentBytes;
     this.#responseLimits = options.responseLimits ?? defaultResponseLimits;
@@ -130,6 +135,7 @@ export class WatchStream {
       if (piece !== undefined) return piece;
     }
     for (;;) {
+      this.#releaseSent();
       const message = this.#shift();
       if (message === undefined) {
         this.#isAwaited = true;
@@ -189,8 +195,19 @@ export class WatchStream {
     watcher.state = "removed";
     watcher.tail = undefined;
     this.#watchers.delete(watcher.id);
-    this.victims.delete(watcher);
+    this.removeVictim(watcher);
     this.parked.delete(watcher);
+  }
+
+  addVictim(watcher: Watcher, batch: WatchBatch): void {
+    this.victims.set(watcher, batch);
+    this.#budget.heldBytes += batch.bytes;
+  }
+
+  /** Does nothing for a watcher that is no victim. */
+  removeVictim(watcher: Watcher): void {
+    this.#budget.heldBytes -= this.victims.get(watcher)?.bytes ?? 0;
+    this.victims.delete(watcher);
   }
 
   /** Forgets everything that is queued; the watchers were removed. */
@@ -201,13 +218,21 @@ export class WatchStream {
     this.#last = undefined;
     this.#splitting = undefined;
     this.#queuedEvents = 0;
+    this.#budget.heldBytes -= this.#queuedBytes + this.#sendingBytes;
     this.#queuedBytes = 0;
+    this.#sendingBytes = 0;
     this.#queuedReplies = 0;
   }
 
   /** No further events are taken. */
   get isFull(): boolean {
-    return this.#queuedEvents >= this.#eventsMax || this.#queuedBytes >= this.#bytesMax;
+    return this.#fillShare >= 1;
+  }
+
+  /** How much of the nearest limit is used. */
+  get #fillShare(): number {
+    const ofBudget = (this.#queuedBytes + this.#sendingBytes) / this.#budget.streamBytes;
+    return Math.max(this.#queuedEvents / this.#eventsMax, this.#queuedBytes / this.#bytesMax, ofBudget);
   }
 
   /** Queues events; the stream must not be full. A batch is never split, so the limits may be passed by one batch. */
@@ -215,6 +240,7 @@ export class WatchStream {
     assert(!this.isFull, "events are queued only while there is room");
     this.#queuedEvents += batch.events.length;
     this.#queuedBytes += batch.bytes;
+    this.#budget.heldBytes += batch.bytes;
     if (isPacked(batch)) {
       watcher.tail = undefined;
       return this.#push(new PackedMessage(watcher, batch.events, batch.revision));
@@ -312,11 +338,22 @@ export class WatchStream {
       if (message.watcher.tail === message) message.watcher.tail = undefined;
       this.#queuedEvents -= message.events.length;
       this.#queuedBytes -= message.eventBytes;
+      this.#sendingBytes = message.eventBytes;
     } else if (message.purpose === "reply") this.#queuedReplies--;
     else if (message.purpose === "progress") this.#queuedEvents--;
-    // Watchers that fell behind resume together, and not one for each message that is taken.
-    const isHalfEmpty = this.#queuedEvents * 2 <= this.#eventsMax && this.#queuedBytes * 2 <= this.#bytesMax;
-    if (isHalfEmpty && (this.victims.size > 0 || this.parked.size > 0)) this.#owner.drained(this);
+    this.#resumeIfHalfEmpty();
+  }
+
+  #releaseSent(): void {
+    if (this.#sendingBytes === 0) return;
+    this.#budget.heldBytes -= this.#sendingBytes;
+    this.#sendingBytes = 0;
+    this.#resumeIfHalfEmpty();
+  }
+
+  /** Watchers that fell behind resume together, and not one for each message that is taken. */
+  #resumeIfHalfEmpty(): void {
+    if ((this.victims.size > 0 || this.parked.size > 0) && this.#fillShare <= 0.5) this.#owner.drained(this);
   }
 
   #send(message: QueuedMessage, headers: HeaderFields): WatchResponse | undefined {

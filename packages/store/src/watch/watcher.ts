@@ -14,7 +14,7 @@ import type { WatchStream } from "./watch-stream.js";
  * - `waiting`: behind; takes part in one of the next catch-up rounds.
  * - `syncing`: behind, in the current catch-up round.
  * - `parked`: behind, and its stream is full: it waits for the stream to drain.
- * - `victim`: had events when its stream was full; they wait beside the stream.
+ * - `victim`: had events when its stream was full; they wait beside the stream, if the budget has room for them.
  * - `compacted`: what it still wanted is gone; its cancellation is queued and nothing else will be.
  * - `removed`: no longer exists; what is still queued for it is dropped.
  */

@@ -24,8 +24,8 @@ export const watchBugs: readonly Bug[] = [
     name: "victim-batch-dropped",
     history: "etcd PR 21443: the events that a watcher of a full stream was to get are replaced by later ones",
     file: "store/src/watch/watch-hub.ts",
-    find: "stream.victims.set(watcher, batch);",
-    replace: "stream.victims.set(watcher, { ...batch, events: batch.events.slice(-1) });",
+    find: "stream.addVictim(watcher, batch);",
+    replace: "stream.addVictim(watcher, { ...batch, events: batch.events.slice(-1) });",
     replay: { seed: 4, overrides: { ...slowWatchers } },
   },
   {

@@ -29,6 +29,7 @@ export function runScenarios(
     syncWatchersMax: fc.constantFrom(1, 2, 100),
     syncRevisionsMax: fc.constantFrom(1, 2, 1000),
     syncBytesMax: fc.constantFrom(1, 50, 100_000),
+    heldBytesMax: fc.constantFrom(1, 60, 300, 100_000, 100_000),
     packedBytesMin: fc.constantFrom(1, 30, 100_000),
   });
   const commands = fc.array(command, { minLength: commandsMax / 2, maxLength: commandsMax, size: "max" });

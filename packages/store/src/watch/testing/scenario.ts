@@ -10,7 +10,7 @@ import { createWatchRequest, type WatchRequestInit, type WatchResponse } from "@
 import type { Event } from "@etcd-ts/api/mvccpb";
 import fc from "fast-check";
 import type { Change, WatchSource } from "../source.js";
-import { WatchHub } from "../watch-hub.js";
+import { WatchHub, type WatchHubOptions } from "../watch-hub.js";
 import type { ResponseLimits } from "../watch-message.js";
 import { WatchSession } from "../watch-session.js";
 import type { WatchStream } from "../watch-stream.js";
@@ -184,10 +184,7 @@ export class Scenario {
   #hasWork = false;
   counts = { events: 0, compacted: 0, progress: 0, fragments: 0, packed: 0 };
 
-  constructor(
-    store: ScenarioStore,
-    limits: { syncWatchersMax: number; syncRevisionsMax: number; syncBytesMax: number; packedBytesMin: number },
-  ) {
+  constructor(store: ScenarioStore, limits: WatchHubOptions) {
     this.#store = store;
     this.#hub = new WatchHub(store.source, { ...limits, onWork: () => (this.#hasWork = true) });
   }
@@ -237,6 +234,7 @@ export class Scenario {
       if (isQuiet) break;
     }
     check(this.#hub.slowWatcherCount === 0, "every watcher is synced in the end");
+    check(this.#hub.heldBytes === 0, "the whole budget is free in the end");
     check(this.#hub.pendingEvents() === 0, "nothing is queued in the end");
     let watchers = 0;
     for (const client of this.#clients) {
