@@ -56,6 +56,9 @@ export type KeyVisitor = (slot: number) => boolean;
 /** Gets a row of the database that a compaction has made unreachable. */
 export type DeadRowVisitor = (main: number, sub: number, tombstone: boolean) => void;
 
+/** Gets a row of the slot's key. */
+type RowVisitor = (slot: number, main: number, sub: number, tombstone: boolean) => void;
+
 /** What an index consists of. Only the index itself and its checkpoint use them. */
 export interface IndexParts {
   readonly rows: SlotRows;
@@ -250,6 +253,44 @@ export class KeyIndex {
       }
     }
     return false;
+  }
+
+  /**
+   * @internal Passes the rows at or above `revision` of the keys in [lo, hi), in no order. It stops when the budget is spent.
+   * The revision must not have been compacted.
+   */
+  visitRowsSince(lo: string, hi: string | undefined, revision: number, budget: Budget, onRow: RowVisitor): void {
+    const keys = this.#keys;
+    if (keys.chunkCount === 0 || (hi !== undefined && hi <= lo)) return;
+    const firstChunkAt = keys.chunkIndexOf(lo);
+    const lastChunkAt = this.#lastChunkIndex(hi);
+    for (let chunkAt = firstChunkAt; chunkAt <= lastChunkAt && !budget.spent; chunkAt++) {
+      const chunk = keys.chunk(chunkAt);
+      budget.left -= 0.05;
+      if (chunk.newestMain < revision) continue;
+      const end = hi !== undefined && chunkAt === lastChunkAt ? chunk.lowerBound(hi) : chunk.length;
+      for (let keyAt = chunkAt === firstChunkAt ? chunk.lowerBound(lo) : 0; keyAt < end; keyAt++) {
+        budget.left -= 0.02;
+        this.#visitKeyRowsSince(chunk.slot(keyAt), revision, budget, onRow);
+      }
+    }
+  }
+
+  #visitKeyRowsSince(slot: number, revision: number, budget: Budget, onRow: RowVisitor): void {
+    const newestMain = this.#rows.get(slot, columnMain);
+    if (newestMain < revision) return;
+    budget.left--;
+    if (!this.isDeleted(slot)) onRow(slot, newestMain, this.#rows.get(slot, columnSub), false);
+    const history = this.#history;
+    const newestId = this.#rows.get(slot, columnHistory);
+    for (let id = newestId; id >= history.firstId && !budget.spent; id = history.previous(id)) {
+      const { main, sub, version, endMain, endSub, endsInTombstone } = history.read(id, this.#entry);
+      if (endMain < revision) return;
+      if (endsInTombstone) onRow(slot, endMain, endSub, true);
+      if (main < revision) return;
+      budget.left--;
+      if (version > 0) onRow(slot, main, sub, false);
+    }
   }
 
   #lastChunkIndex(hi: string | undefined): number {

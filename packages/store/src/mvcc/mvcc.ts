@@ -10,7 +10,7 @@ import { assert } from "@etcd-ts/api";
 import type { Backend, RecordVisitor } from "../backend.js";
 import { Budget, runToEnd, type Task } from "../budget.js";
 import type { Fetches } from "../fetches.js";
-import type { Change, WatchSource } from "../watch/source.js";
+import type { Change, SelectedRows, WantedRange, WatchSource } from "../watch/source.js";
 import { ByteArena } from "./byte-arena.js";
 import { ChangeLog } from "./change-log.js";
 import { Compactor, type Completion, finishedCompactKey, scheduledCompactKey } from "./compactor.js";
@@ -39,6 +39,7 @@ import { RecordStore } from "./record-store.js";
 import { RestoringIndex, restoreTask, storedRevision } from "./restore.js";
 import { encodeRevisionKey } from "./revision-key.js";
 import { RowCheck } from "./row-check.js";
+import { selectRows } from "./selected-rows.js";
 import { type ReadHold, SlicedRead } from "./sliced-read.js";
 import { type LeaseAttachments, WriteTxn } from "./write-txn.js";
 
@@ -378,6 +379,11 @@ export class Mvcc implements WatchSource {
       check.add(main, sub, tombstone, value);
       return visit(main, sub, tombstone, value);
     });
+  }
+
+  /** @internal See `WatchSource.selectRows`. */
+  selectRows(ranges: Iterable<WantedRange>, unitsMax: number): SelectedRows | undefined {
+    return selectRows(this.#index, this.#records, ranges, { current: this.#currentRevision, unitsMax });
   }
 
   /** Whether a key in [lo, hi) has changed at `revision` or since; `hi` undefined = no upper bound. */

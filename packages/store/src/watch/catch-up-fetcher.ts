@@ -2,7 +2,8 @@
 
 import type { Fetches } from "../fetches.js";
 import type { CatchUpQueue } from "./catch-up-queue.js";
-import type { WatchSource } from "./source.js";
+import type { SelectedRows, WatchSource } from "./source.js";
+import { rowsOfStep } from "./step-rows.js";
 import { keyOfRow } from "./watch-event.js";
 import type { WatcherGroup } from "./watcher-group.js";
 
@@ -28,24 +29,24 @@ export class CatchUpFetcher {
     const requested = this.#requested;
     this.#requested = "nothing";
     if (lo === undefined || requested === "previous" || this.#source.isCold?.() !== true) return false;
-    const from = queue.within !== undefined && queue.within.main >= lo ? queue.within : { main: lo, sub: 0 };
+    const stepRows = rowsOfStep(this.#source, queue, lo, rowsMax);
     if (requested === "nothing") {
-      this.#source.fetchRecords?.(from.main, from.sub, rowsMax, this.#fetches);
+      stepRows.fetch(this.#fetches);
       if (this.#fetches.pending > 0) this.#requested = "rows";
     }
     if (this.#fetches.pending === 0) {
-      this.#fetchPrevious(queue, from, rowsMax);
+      this.#fetchPrevious(queue, stepRows, rowsMax);
       if (this.#fetches.pending > 0) this.#requested = "previous";
     }
     return this.hasBegun;
   }
 
-  #fetchPrevious(queue: CatchUpQueue, from: { readonly main: number; readonly sub: number }, rowsMax: number): void {
+  #fetchPrevious(queue: CatchUpQueue, stepRows: SelectedRows, rowsMax: number): void {
     if (![...queue.round].some(({ prevKv }) => prevKv)) return;
     const changed: [key: string, revision: number][] = [];
     let rows = 0;
     let bytes = 0;
-    this.#source.scanRecords(from.main, from.sub, Number.MAX_SAFE_INTEGER, (main, _sub, _tombstone, value) => {
+    stepRows.scan((main, _sub, _tombstone, value) => {
       const key = keyOfRow(value);
       if (wantsPrevious(queue.group, key)) {
         changed.push([key, main]);

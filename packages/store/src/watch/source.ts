@@ -24,12 +24,32 @@ export interface WatchSource {
    * undefined when the key did not exist then.
    */
   recordAt(key: string, revision: number): Uint8Array | undefined;
+  /**
+   * @internal The rows of these ranges, whose revisions must be above the compacted one. Undefined if finding them takes more than
+   * `unitsMax`, of which a row takes about one.
+   */
+  selectRows?(ranges: Iterable<WantedRange>, unitsMax: number): SelectedRows | undefined;
   /** @internal See these three methods of `Mvcc`. */
   isCold?(): boolean;
   /** @internal */
   fetch?(key: string, revision: number, fetches: Fetches): void;
   /** @internal */
   fetchRecords?(main: number, sub: number, count: number, fetches: Fetches): void;
+}
+
+/** @internal The changes of `key`, or of [key, end) if it is a range, from `minRevision` on. */
+export interface WantedRange {
+  readonly key: string;
+  readonly end: string | undefined;
+  readonly isRange: boolean;
+  readonly minRevision: number;
+}
+
+/** @internal Published rows in ascending order. They are valid until the store changes. */
+export interface SelectedRows {
+  fetch(fetches: Fetches): void;
+  /** The visitor is as for `scanRecords`. */
+  scan(visit: RecordVisitor): void;
 }
 
 /** One change of a key within a published revision, in the order of execution. */

@@ -6,10 +6,12 @@
  */
 
 import { streamBytesMin } from "./limits.js";
+import { SharedEvents } from "./shared-events.js";
 
 export class WatchBudget {
-  /** The streams keep this count. */
+  /** The streams keep this count, and `sending`. */
   heldBytes = 0;
+  readonly sending: SharedEvents = new SharedEvents();
   readonly #bytesMax: number;
   readonly #streamBytesMin: number;
 

@@ -20,6 +20,8 @@ const unknownCreateRevision = -1;
 
 export class WatchEvent {
   readonly revision: number;
+  /** @internal Its place within the revision. */
+  readonly sub: number;
   readonly key: string;
   readonly isDelete: boolean;
   readonly #createRevision: number;
@@ -30,10 +32,11 @@ export class WatchEvent {
   #bytesWithPrevious: Uint8Array | undefined = undefined;
 
   private constructor(
-    content: { revision: number; key: string; isDelete: boolean; createRevision: number },
+    content: { revision: number; sub: number; key: string; isDelete: boolean; createRevision: number },
     element: Element,
   ) {
     this.revision = content.revision;
+    this.sub = content.sub;
     this.key = content.key;
     this.isDelete = content.isDelete;
     this.#createRevision = content.createRevision;
@@ -43,7 +46,7 @@ export class WatchEvent {
 
   /** An event of the revision being published. */
   static ofChange(change: Change, revision: number, slab: SlabAllocator): WatchEvent {
-    const { key, tombstone, createRevision, record } = change;
+    const { key, sub, tombstone, createRevision, record } = change;
     assert(record[0] === kvTag, "the record of a change is a field of an event");
     const typeSize = tombstone ? 2 : 0;
     const element = openElement(typeSize + record.length, slab);
@@ -53,22 +56,22 @@ export class WatchEvent {
       bytes[messageStart + 1] = typeDelete;
     }
     bytes.set(record, messageStart + typeSize);
-    return new WatchEvent({ revision, key, isDelete: tombstone, createRevision }, element);
+    return new WatchEvent({ revision, sub, key, isDelete: tombstone, createRevision }, element);
   }
 
   /** An event read back from a row of the store. `key` is the row's key. */
   static ofRow(
-    row: { main: number; key: string; tombstone: boolean; value: Uint8Array },
+    row: { main: number; sub?: number; key: string; tombstone: boolean; value: Uint8Array },
     slab: SlabAllocator,
   ): WatchEvent {
-    const { main: revision, key, tombstone, value } = row;
+    const { main: revision, sub = 0, key, tombstone, value } = row;
     if (tombstone) {
       const record = encodeChunk(key, emptyBytes, { createRevision: 0, modRevision: revision, version: 0, lease: 0n });
-      return WatchEvent.ofChange({ key, sub: 0, tombstone, createRevision: 0, record }, revision, slab);
+      return WatchEvent.ofChange({ key, sub, tombstone, createRevision: 0, record }, revision, slab);
     }
     const element = openElement(sizeChunk(value.length), slab);
     writeField(kvTag, value, element.bytes, element.messageStart);
-    return new WatchEvent({ revision, key, isDelete: false, createRevision: unknownCreateRevision }, element);
+    return new WatchEvent({ revision, sub, key, isDelete: false, createRevision: unknownCreateRevision }, element);
   }
 
   /**

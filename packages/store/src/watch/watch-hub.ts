@@ -37,6 +37,7 @@ import {
 } from "./limits.js";
 import { PackedEvents } from "./packed-events.js";
 import type { Change, Publisher, WatchSource } from "./source.js";
+import { rowsOfStep } from "./step-rows.js";
 import { WatchBudget } from "./watch-budget.js";
 import { keyOfRow, WatchEvent } from "./watch-event.js";
 import { type StreamLimits, type WatchBatch, WatchStream, type WatchStreamOptions } from "./watch-stream.js";
@@ -399,17 +400,17 @@ export class WatchHub {
    */
   #collect(lo: number, limits: { current: number; rowsMax: number }): number | undefined {
     const within = this.#queue.within !== undefined && this.#queue.within.main >= lo ? this.#queue.within : undefined;
-    const from = within ?? { main: lo, sub: 0 };
+    const stepRows = rowsOfStep(this.#source, this.#queue, lo, limits.rowsMax);
     this.#queue.within = undefined;
     let main = within?.main ?? 0;
     let rows = 0;
     let revisions = 0;
     let bytes = 0;
-    const { streamBytes } = this.#budget;
+    const { streamBytes, sending } = this.#budget;
     let isBatchFull = within !== undefined;
     let next: number | undefined = limits.current + 1;
     const withPrevious: WatchEvent[] = [];
-    this.#source.scanRecords(from.main, from.sub, next, (rowMain, sub, tombstone, value) => {
+    stepRows.scan((rowMain, sub, tombstone, value) => {
       const isNewRevision = rowMain !== main;
       const isSpent = rows >= limits.rowsMax || bytes >= this.#syncBytesMax;
       if (isSpent || (isNewRevision && (isBatchFull || revisions >= this.#syncRevisionsMax))) {
@@ -427,7 +428,8 @@ export class WatchHub {
       let isPreviousWanted = false;
       this.#queue.group.visit(key, (watcher) => {
         if (watcher.minRevision > rowMain || !watcher.wants(tombstone)) return;
-        event ??= WatchEvent.ofRow({ main: rowMain, key, tombstone, value }, this.#slab);
+        event ??= sending.find(rowMain, sub, value.length);
+        event ??= WatchEvent.ofRow({ main: rowMain, sub, key, tombstone, value }, this.#slab);
         watcher.collected ??= [];
         watcher.collected.push(event);
         watcher.collectedBytes += event.bytes(false).length;

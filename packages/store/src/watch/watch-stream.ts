@@ -10,7 +10,13 @@
  */
 
 import { assert } from "@etcd-ts/api";
-import { mergedBytesMax, mergedEventsMax, responseEventBytesMax, streamRepliesMax } from "./limits.js";
+import {
+  mergedBytesMax,
+  mergedEventsMax,
+  responseEventBytesMax,
+  sharedEventBytesMin,
+  streamRepliesMax,
+} from "./limits.js";
 import { PackedEvents } from "./packed-events.js";
 import type { HeaderFields } from "./response-headers.js";
 import type { WatchBudget } from "./watch-budget.js";
@@ -89,6 +95,8 @@ export class WatchStream {
   #queuedBytes = 0;
   /** The events of the message that was taken last. The connection holds them until it asks for another. */
   #sendingBytes = 0;
+  /** The same events, if they are large. */
+  #sendingEvents: readonly WatchEvent[] | undefined;
   #queuedReplies = 0;
   /** Increases with each stream-wide progress notification. */
   #epoch = 0;
@@ -135,7 +143,7 @@ export class WatchStream {
       if (piece !== undefined) return piece;
     }
     for (;;) {
-      this.#releaseSent();
+      if (this.#releaseSent()) this.#resumeIfHalfEmpty();
       const message = this.#shift();
       if (message === undefined) {
         this.#isAwaited = true;
@@ -218,9 +226,9 @@ export class WatchStream {
     this.#last = undefined;
     this.#splitting = undefined;
     this.#queuedEvents = 0;
-    this.#budget.heldBytes -= this.#queuedBytes + this.#sendingBytes;
+    this.#releaseSent();
+    this.#budget.heldBytes -= this.#queuedBytes;
     this.#queuedBytes = 0;
-    this.#sendingBytes = 0;
     this.#queuedReplies = 0;
   }
 
@@ -339,16 +347,23 @@ export class WatchStream {
       this.#queuedEvents -= message.events.length;
       this.#queuedBytes -= message.eventBytes;
       this.#sendingBytes = message.eventBytes;
+      if (message.kind === "events" && message.eventBytes >= sharedEventBytesMin * message.events.length) {
+        this.#sendingEvents = message.events;
+        this.#budget.sending.count(message.events, 1);
+      }
     } else if (message.purpose === "reply") this.#queuedReplies--;
     else if (message.purpose === "progress") this.#queuedEvents--;
     this.#resumeIfHalfEmpty();
   }
 
-  #releaseSent(): void {
-    if (this.#sendingBytes === 0) return;
+  /** Returns whether the connection held events. */
+  #releaseSent(): boolean {
+    if (this.#sendingBytes === 0) return false;
+    if (this.#sendingEvents !== undefined) this.#budget.sending.count(this.#sendingEvents, -1);
+    this.#sendingEvents = undefined;
     this.#budget.heldBytes -= this.#sendingBytes;
     this.#sendingBytes = 0;
-    this.#resumeIfHalfEmpty();
+    return true;
   }
 
   /** Watchers that fell behind resume together, and not one for each message that is taken. */

@@ -1,7 +1,10 @@
 /** Runs many random scenarios, each on a store of its own, and checks that they reached what they are about. */
 
+import { bytesFromLatin1, crc32c } from "@etcd-ts/api";
 import fc from "fast-check";
 import { expect } from "vitest";
+import { MemoryBackend } from "../../memory-backend.js";
+import { Mvcc } from "../../mvcc/mvcc.js";
 import { FakeSource } from "./fake-source.js";
 import { command, Scenario, type ScenarioStore } from "./scenario.js";
 
@@ -15,6 +18,36 @@ export function fakeStore(): ScenarioStore {
       if (changes.length > 0) published(revision, changes);
     },
     compact: (revision) => source.compact(revision),
+  };
+}
+
+/** The real store, with next to no cache of records; the fake one runs beside it and knows the history. */
+export function mvccStore(): ScenarioStore {
+  const mvcc = new Mvcc({
+    backend: new MemoryBackend(),
+    leases: { leaseOf: () => 0n, attach: () => false, detach: () => {} },
+    crc32c,
+    ringSizeBytes: 256,
+    ringBufferBytes: 128,
+  });
+  const model = new FakeSource();
+  return {
+    source: mvcc,
+    history: model.history,
+    write: (writes, published) => {
+      model.write(writes);
+      mvcc.setListener(published);
+      const txn = mvcc.begin();
+      for (const { key, value } of writes) {
+        if (value === undefined) txn.deleteKey(key);
+        else txn.put(key, bytesFromLatin1(value), 0n);
+      }
+      mvcc.publish(txn);
+    },
+    compact: (revision) => {
+      mvcc.compact(revision);
+      mvcc.compactionStep(3);
+    },
   };
 }
 

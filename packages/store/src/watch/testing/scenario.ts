@@ -116,7 +116,10 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     weight: 20,
     arbitrary: fc.record({ kind: fc.constant("take" as const), stream, count: fc.integer({ min: 1, max: 6 }) }),
   },
-  { weight: 16, arbitrary: fc.record({ kind: fc.constant("sync" as const), rows: fc.integer({ min: 1, max: 6 }) }) },
+  {
+    weight: 16,
+    arbitrary: fc.record({ kind: fc.constant("sync" as const), rows: fc.constantFrom(1, 2, 3, 4, 5, 6, 1000, 1000) }),
+  },
   { weight: 3, arbitrary: fc.record({ kind: fc.constant("tick" as const) }) },
   {
     weight: 1,

@@ -1,0 +1,149 @@
+/** The memory that stalled watchers hold, and the rows that resuming watchers read, on the real store. */
+
+import { crc32c } from "@etcd-ts/api";
+import { decodeWatchResponse } from "@etcd-ts/api/etcdserverpb";
+import { describe, expect, it } from "vitest";
+import { MemoryBackend } from "../memory-backend.js";
+import { Mvcc } from "../mvcc/mvcc.js";
+import { ResponseHeaders } from "./response-headers.js";
+import { mvccStore, runScenarios } from "./testing/run-scenarios.js";
+import { WatchHub } from "./watch-hub.js";
+
+const headers = new ResponseHeaders({ clusterId: 1n, memberId: 1n, raftTerm: () => 1 });
+const heldBytesMax = 256 * 1024;
+
+class CountingBackend extends MemoryBackend {
+  rowsRead = 0;
+
+  getRecord(main, sub) {
+    this.rowsRead++;
+    return super.getRecord(main, sub);
+  }
+
+  scanRecords(loMain, loSub, hiMain, visit) {
+    super.scanRecords(loMain, loSub, hiMain, (...row) => ++this.rowsRead > 0 && visit(...row));
+  }
+}
+
+class World {
+  backend = new CountingBackend();
+  leases = { leaseOf: () => 0n, attach: () => false, detach: () => {} };
+  mvcc = new Mvcc({ backend: this.backend, leases: this.leases, crc32c, ringSizeBytes: 256, ringBufferBytes: 128 });
+  hub = new WatchHub(this.mvcc, { heldBytesMax });
+
+  constructor() {
+    this.hub.follow(this.mvcc);
+  }
+
+  /** Without a size, the key is deleted. */
+  write(key, sizeBytes?) {
+    const txn = this.mvcc.begin();
+    if (sizeBytes === undefined) txn.deleteKey(key);
+    else txn.put(key, new Uint8Array(sizeBytes), 0n);
+    this.mvcc.publish(txn);
+  }
+
+  open(specs) {
+    const stream = this.hub.openStream({ nowMs: 0, progressIntervalMs: 1000, fragmentBytes: 2 ** 21 });
+    for (const [id, spec] of specs.entries()) {
+      this.hub.watch(stream, { id: BigInt(id), kind: "key", startRevision: 0, ...spec });
+    }
+    return stream;
+  }
+
+  sync() {
+    while (this.hub.syncStep());
+  }
+
+  /** Reads until nothing is left, and returns the revisions of each watcher's events. */
+  read(stream, first?) {
+    const revisions = [];
+    const next = () => {
+      const response = stream.next(headers);
+      if (response === undefined) this.sync();
+      return response ?? stream.next(headers);
+    };
+    for (let response = first ?? next(); response !== undefined; response = next()) {
+      const bytes = new Uint8Array(response.sizeBytes);
+      response.write(bytes, 0);
+      const { watchId, events } = decodeWatchResponse(bytes, 0, bytes.length);
+      revisions[Number(watchId)] ??= [];
+      revisions[Number(watchId)].push(...events.map(({ kv }) => kv.modRevision));
+    }
+    return revisions;
+  }
+}
+
+const times = (count, make) => Array.from({ length: count }, (_, index) => make(index));
+
+describe("streams whose clients have stopped reading", () => {
+  it.each([
+    { name: "large values", sizeBytes: 40_000, writes: 30, keys: 1 },
+    { name: "small values", sizeBytes: 1000, writes: 400, keys: 1 },
+    { name: "previous values", sizeBytes: 20_000, writes: 30, keys: 1, prevKv: true },
+    { name: "a watcher for each of many keys", sizeBytes: 40_000, writes: 40, keys: 20 },
+    { name: "a start in the past", sizeBytes: 40_000, writes: 30, keys: 1, startRevision: 2 },
+    { name: "small values from the past", sizeBytes: 1000, writes: 400, keys: 1, startRevision: 2 },
+  ])("share one budget, delay nobody and miss nothing: $name", ({ sizeBytes, writes, keys, ...spec }) => {
+    const world = new World();
+    const specs = times(keys, (key) => ({ ...spec, key: `k${key}` }));
+    const writeAll = () => times(writes, (write) => world.write(`k${write % keys}`, sizeBytes));
+    if (spec.startRevision !== undefined) writeAll();
+    const streams = times(12, () => {
+      const stream = world.open(specs);
+      world.sync();
+      return stream;
+    });
+    const reader = world.open(specs);
+    if (spec.startRevision === undefined) writeAll();
+    const taken = streams.map((stream) => stream.next(headers));
+    world.sync();
+    // The last batch may pass the budget, and each stream has a small allowance and one batch beyond it.
+    expect(world.hub.heldBytes).toBeLessThan(2 * heldBytesMax + 13 * 75_000);
+    const all = times(keys, (key) => times(writes / keys, (write) => 2 + key + write * keys));
+    expect(world.read(reader)).toEqual(all);
+    for (const [at, stream] of streams.entries()) expect(world.read(stream, taken[at])).toEqual(all);
+    expect(world.hub.heldBytes).toBe(0);
+  });
+
+  it("share the bytes of a large event, also when they resume one after the other, until the last has sent it", () => {
+    const world = new World();
+    const live = world.open([{ key: "a" }]);
+    world.write("a", 300_000);
+    const bytesOf = (stream) => {
+      world.sync();
+      return stream.next(headers).pieces[1];
+    };
+    const shared = bytesOf(live);
+    const resumed = world.open([{ key: "a", startRevision: 2 }]);
+    expect(bytesOf(resumed) === shared).toBe(true);
+    world.hub.closeStream(live);
+    resumed.next(headers);
+    expect(world.hub.heldBytes).toBe(0);
+    expect(bytesOf(world.open([{ key: "a", startRevision: 2 }])) === shared).toBe(false);
+  });
+});
+
+describe("a watcher that resumes 2,000 revisions back", () => {
+  const world = new World();
+  for (let write = 0; write < 2000; write++) {
+    const key = `/${write % 100}/${Math.floor(write / 100) % 4}`;
+    world.write(key, write >= 400 && write < 800 ? undefined : 10);
+  }
+
+  it.each([
+    ["a key", [{ key: "/7/0" }], [times(5, (at) => 9 + 400 * at)], 4],
+    ["a key without changes", [{ key: "/7" }], [], 0],
+    ["a prefix", [{ key: "/7/", end: "/70", kind: "range" }], [times(20, (at) => 9 + 100 * at)], 16],
+    ["a key that two watch", [{ key: "/7/0" }, { key: "/7/0" }], times(2, () => times(5, (at) => 9 + 400 * at)), 4],
+    ["all keys", [{ key: "", kind: "range" }], [times(2000, (at) => 2 + at)], 2010],
+  ])("reads only its own rows: %s", (_name, specs, revisions, rowsMax) => {
+    world.backend.rowsRead = 0;
+    expect(world.read(world.open(specs.map((spec) => ({ ...spec, startRevision: 2 }))))).toEqual(revisions);
+    expect(world.backend.rowsRead).toBeLessThanOrEqual(rowsMax);
+  });
+});
+
+it("rows that are found through the index give every watcher every event or one cancellation", () => {
+  runScenarios(mvccStore, { seed: 4, numRuns: 40, commandsMax: 100 });
+});
