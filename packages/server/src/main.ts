@@ -70,10 +70,10 @@ async function main(): Promise<void> {
     }
     case "run": {
       const { createNodeEnv } = await import("./platform/env.js");
-      const { log } = loaded.config;
+      const { log, memoryLimitBytes } = loaded.config;
       let env: NodeEnv;
       try {
-        env = createNodeEnv({ logLevel: log.level, log });
+        env = createNodeEnv({ logLevel: log.level, log, memoryLimitBytes });
       } catch (error) {
         createNodeEnv().logger.log("fatal", "failed to open the log", { error, "log-outputs": log.outputs });
         process.exitCode = 1;

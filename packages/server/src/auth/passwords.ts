@@ -1,5 +1,5 @@
 /**
- * Hashing and comparing passwords: tens of milliseconds of CPU time each, by intention. Only a few run at once, and
+ * Hashing and comparing passwords: tens of milliseconds of CPU time each, by intention. One runs on each core, and
  * waiting requests are served round-robin by user name, so that password guessing does not keep others from logging in.
  */
 

@@ -79,7 +79,8 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
 /** Closes the logs that it has opened when the member is closed or fails to start. */
 async function runWithLogs(given: GivenConfig, options: StartOptions): Promise<Etcd> {
   const config = completeConfig(given);
-  const env = options.env ?? createNodeEnv({ logLevel: config.log.level, log: config.log });
+  const { log, memoryLimitBytes } = config;
+  const env = options.env ?? createNodeEnv({ logLevel: log.level, log, memoryLimitBytes });
   let surroundings: Surroundings | undefined;
   const closeLogs = async (): Promise<void> => {
     await Promise.all([surroundings?.access.auditLines?.close(), env === options.env || env.logger.close?.()]);

@@ -10,7 +10,7 @@ import { createNodeLogger } from "./log/logger.js";
 import { nodeDns } from "./network/dns.js";
 import { nodeProcess } from "./process/process.js";
 import { nodeRandom } from "./random.js";
-import { nodeBcrypt } from "./security/bcrypt.js";
+import { createNodeBcrypt } from "./security/bcrypt.js";
 import { openJwtKey } from "./security/jwt.js";
 
 export interface NodeEnvOptions {
@@ -18,6 +18,8 @@ export interface NodeEnvOptions {
   readonly logLevel?: LogLevelName;
   /** The rest of the log's settings; JSON lines on standard error unless given. */
   readonly log?: Omit<LogConfig, "level">;
+  /** @internal The value of `--memory-limit-bytes`. */
+  readonly memoryLimitBytes?: number | undefined;
 }
 
 export interface NodeEnv extends Omit<Env, "network"> {
@@ -46,7 +48,7 @@ export function createNodeEnv(options: NodeEnvOptions = {}): NodeEnv {
     dns: nodeDns,
     digest: nodeDigest,
     compression: nodeCompression,
-    bcrypt: nodeBcrypt,
+    bcrypt: createNodeBcrypt(options.memoryLimitBytes),
     openJwtKey,
     logger: createNodeLogger({ ...log, level }),
     process: nodeProcess,
