@@ -8,6 +8,7 @@ import type { Socket } from "node:net";
 import type { OnError } from "../call.js";
 import type { Http2Connection } from "../core/connection.js";
 import { ChunkPool, type OutputChunk } from "../core/output.js";
+import { acceptPriority } from "./accept-priority.js";
 import { flushBatch } from "./flush-batch.js";
 import type { NodeTimers } from "./node-timers.js";
 import { setImmediate, setTimeout } from "./real-timers.js";
@@ -52,7 +53,7 @@ export class SocketDriver {
   #hasRoom = false;
   #flushScheduled = false;
   #paused = false;
-  /** Reading is suspended for the connection's `readDelayMs`, or after a heavy chunk. */
+  /** Reading is suspended for the connection's `readDelayMs`, after a heavy chunk, or for new connections. */
   #throttled = false;
   /** The sums of the large chunks since the last small one, or since the last pause. */
   #largeChunks: { ms: number; bytes: number; frames: number } | undefined;
@@ -71,7 +72,7 @@ export class SocketDriver {
   start(received: Uint8Array | undefined): void {
     const socket = this.#socket;
     socket.setNoDelay(true);
-    socket.on("data", (chunk: Buffer) => this.#onData(chunk));
+    socket.on("data", (chunk: Buffer) => (acceptPriority.isPausing ? this.#putOff(chunk) : this.#onData(chunk)));
     socket.on("end", () => this.#onGone("the peer closed the connection"));
     socket.on("error", (error) => this.#onGone(error.message));
     socket.on("close", () => this.#onGone("the socket was closed"));
@@ -85,6 +86,14 @@ export class SocketDriver {
     this.#flushScheduled = true;
     if (this.#hasRoom) flushBatch.refill(this);
     else flushBatch.add(this);
+  }
+
+  #putOff(chunk: Uint8Array): void {
+    if (this.#ending) return;
+    this.#throttled = true;
+    this.#control();
+    this.#socket.unshift(chunk);
+    acceptPriority.afterPause(() => this.#resume());
   }
 
   #onData(chunk: Uint8Array): void {
@@ -120,12 +129,14 @@ export class SocketDriver {
   #throttle(delayMs: number): void {
     this.#largeChunks = undefined;
     this.#throttled = true;
-    const resume = (): void => {
-      this.#throttled = false;
-      if (!this.#ending) this.#control();
-    };
+    const resume = (): void => this.#resume();
     if (delayMs > 0) setTimeout(resume, delayMs).unref();
     else setImmediate(resume);
+  }
+
+  #resume(): void {
+    this.#throttled = false;
+    if (!this.#ending) this.#control();
   }
 
   /** Writes what the connection has. */

@@ -1,0 +1,52 @@
+import { connect } from "node:net";
+import { performance } from "node:perf_hooks";
+import { PassThrough } from "node:stream";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { BoundPort } from "./bound-port.js";
+import { SocketDriver } from "./socket-driver.js";
+
+const connections = 100;
+
+/**
+ * One client sends request after request, while 100 others wait to be accepted. On the test's clock, accepting takes 1 ms.
+ * Returns how many requests were served until the last was accepted.
+ */
+async function requestsDuringBurst(requestMs) {
+  let nowMs = 0;
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+  const port = await BoundPort.bind({ host: "127.0.0.1", port: 0 });
+  const socket = Object.assign(new PassThrough(), { setNoDelay() {} });
+  onTestFinished(async () => {
+    clock.mockRestore();
+    await port.close();
+  });
+
+  const received = [];
+  const servedAtAccept = [];
+  const receive = (bytes) => {
+    nowMs += requestMs;
+    received.push(...bytes);
+    if (received.length < 200) setImmediate(() => socket.push(Buffer.of(received.length)));
+  };
+  const connection = { receive, frameCount: 0, flush: () => [], readDelayMs: 0, congested: false, over: false };
+  new SocketDriver(socket, connection, { now: () => nowMs }).start(undefined);
+  port.serve((accepted) => {
+    nowMs++;
+    if (servedAtAccept.push(received.length) === 1) socket.push(Buffer.of(0));
+    accepted.destroy();
+  });
+  for (let made = 0; made < connections; made++) connect(port.address.port, "127.0.0.1").resume();
+
+  await expect.poll(() => servedAtAccept.length + received.length, { timeout: 30_000 }).toBe(connections + 200);
+  expect(received).toEqual(Array.from({ length: 200 }, (_, at) => at));
+  return servedAtAccept.at(-1);
+}
+
+test.each([
+  { requestMs: 20, least: 4, most: 15 },
+  { requestMs: 0, least: 45, most: 100 },
+])("new connections and requests of $requestMs ms share the time, and no input is lost", async (each) => {
+  const served = await requestsDuringBurst(each.requestMs);
+  expect(served).toBeGreaterThanOrEqual(each.least);
+  expect(served).toBeLessThanOrEqual(each.most);
+});
