@@ -19,7 +19,7 @@ import { median } from "./table.js";
 const figures = {
   manyResumeCpuSeconds: "200 clients resume 25 watches each, s of CPU time",
   fewResumeCpuSeconds: "4 clients resume 500 watches each, s of CPU time",
-  connectSeconds: "200 clients connect beside 1,000 callers, s",
+  connectSeconds: "200 clients connect beside 500 callers, s",
   callsPerSecond: "calls of those callers meanwhile, /s",
 } as const;
 type Costs = Record<keyof typeof figures, number>;

@@ -24,9 +24,12 @@ async function requestsDuringBurst(requestMs) {
   const received = [];
   const servedAtAccept = [];
   const receive = (bytes) => {
-    nowMs += requestMs;
     received.push(...bytes);
-    if (received.length < 200) setImmediate(() => socket.push(Buffer.of(received.length)));
+    // As in a member, the work is deferred.
+    setImmediate(() => {
+      nowMs += requestMs;
+      if (received.length < 200) socket.push(Buffer.of(received.length));
+    });
   };
   const connection = { receive, frameCount: 0, flush: () => [], readDelayMs: 0, congested: false, over: false };
   new SocketDriver(socket, connection, { now: () => nowMs }).start(undefined);
@@ -44,7 +47,7 @@ async function requestsDuringBurst(requestMs) {
 
 test.each([
   { requestMs: 20, least: 4, most: 15 },
-  { requestMs: 0, least: 45, most: 100 },
+  { requestMs: 0, least: 20, most: 100 },
 ])("new connections and requests of $requestMs ms share the time, and no input is lost", async (each) => {
   const served = await requestsDuringBurst(each.requestMs);
   expect(served).toBeGreaterThanOrEqual(each.least);

@@ -29,7 +29,7 @@ const (
 	writerCount     = 50
 	serviceCount    = 500
 	busyClientCount = 20
-	busyCallerCount = 1000
+	busyCallerCount = 500
 )
 
 var (

@@ -35,13 +35,13 @@ test.each([
 
 test("of five jobs at once, two use Node's pool, and three get threads that later jobs use again", async () => {
   const hash = bytes(await nodeBcrypt.hash(bytes("secret"), 4));
-  let started = 0;
-  const hook = createHook({ init: (_id, type) => void (started += Number(type === "WORKER")) }).enable();
+  const resources = [];
+  const hook = createHook({ init: (_id, type) => void resources.push(type) }).enable();
   onTestFinished(() => void hook.disable());
   const passwords = ["secret", "wrong", "wrong", "secret", "wrong"];
   for (let burst = 0; burst < 2; burst++) {
     const matches = await Promise.all(passwords.map((password) => nodeBcrypt.verify(bytes(password), hash)));
     expect(matches).toEqual([true, false, false, true, false]);
-    expect(started).toBe(3);
+    expect(resources.filter((type) => type === "WORKER")).toHaveLength(3);
   }
 });
