@@ -8,10 +8,10 @@ import { SocketDriver } from "./socket-driver.js";
 const connections = 100;
 
 /**
- * One client sends request after request, while 100 others wait to be accepted. On the test's clock, accepting takes 1 ms.
+ * One client sends request after request, while 100 others wait to be accepted.
  * Returns how many requests were served until the last was accepted.
  */
-async function requestsDuringBurst(requestMs) {
+async function requestsDuringBurst(iterationMs) {
   let nowMs = 0;
   const clock = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
   const port = await BoundPort.bind({ host: "127.0.0.1", port: 0 });
@@ -25,16 +25,12 @@ async function requestsDuringBurst(requestMs) {
   const servedAtAccept = [];
   const receive = (bytes) => {
     received.push(...bytes);
-    // As in a member, the work is deferred.
-    setImmediate(() => {
-      nowMs += requestMs;
-      if (received.length < 200) socket.push(Buffer.of(received.length));
-    });
+    if (received.length < 200) setImmediate(() => socket.push(Buffer.of(received.length)));
   };
   const connection = { receive, frameCount: 0, flush: () => [], readDelayMs: 0, congested: false, over: false };
   new SocketDriver(socket, connection, { now: () => nowMs }).start(undefined);
   port.serve((accepted) => {
-    nowMs++;
+    nowMs += iterationMs;
     if (servedAtAccept.push(received.length) === 1) socket.push(Buffer.of(0));
     accepted.destroy();
   });
@@ -46,10 +42,10 @@ async function requestsDuringBurst(requestMs) {
 }
 
 test.each([
-  { requestMs: 20, least: 4, most: 15 },
-  { requestMs: 0, least: 20, most: 100 },
-])("new connections and requests of $requestMs ms share the time, and no input is lost", async (each) => {
-  const served = await requestsDuringBurst(each.requestMs);
+  { iterationMs: 1, least: 5, most: 15 },
+  { iterationMs: 125, least: 30, most: 70 },
+])("connections and requests take turns in iterations of $iterationMs ms, and no input is lost", async (each) => {
+  const served = await requestsDuringBurst(each.iterationMs);
   expect(served).toBeGreaterThanOrEqual(each.least);
   expect(served).toBeLessThanOrEqual(each.most);
 });

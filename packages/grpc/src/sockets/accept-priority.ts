@@ -1,8 +1,7 @@
 /**
  * Lets a busy process accept a burst of connections. Since libuv 1.45, a port accepts one connection in each event-loop
- * iteration, so 200 clients would wait for 200 long iterations. While connections keep arriving, each ordinary iteration is
- * therefore followed by short ones, in which HTTP/2 connections are not read. Together these last as long as its
- * requests took.
+ * iteration, so 200 clients would wait for 200 long iterations. While connections keep arriving, HTTP/2 connections are
+ * therefore read only in some iterations, which makes the others short.
  *
  * Source: libuv src/unix/stream.c uv__server_io.
  */
@@ -10,18 +9,20 @@
 import { performance } from "node:perf_hooks";
 import { setImmediate } from "./real-timers.js";
 
-/** The longest that the short iterations last together. */
-const pauseMsMax = 100;
+/** Reading resumes at either limit. The time matters when other work, such as that for peers, keeps iterations long. */
+const pauseMax = { iterations: 16, ms: 250 } as const;
 
 export class AcceptPriority {
-  /** Whether a connection should leave its input unread, and call `afterPause`. */
-  isPausing = false;
   #hasAccepted = false;
-  #isWatching = false;
-  /** When the last ordinary iteration of the current burst began. */
-  #readingSinceMs: number | undefined;
-  #pauseEndMs = Number.POSITIVE_INFINITY;
-  #resumes: (() => void)[] = [];
+  /** Iterations in a row in which a connection was accepted. It is undefined outside a burst. */
+  #iterations: number | undefined;
+  #pause: { readonly endIteration: number; readonly endMs: number } | undefined;
+  readonly #resumes: (() => void)[] = [];
+
+  /** Whether a connection should leave its input unread, and call `afterPause`. */
+  get isPausing(): boolean {
+    return this.#pause !== undefined;
+  }
 
   afterPause(resume: () => void): void {
     this.#resumes.push(resume);
@@ -29,31 +30,30 @@ export class AcceptPriority {
 
   accepted(): void {
     this.#hasAccepted = true;
-    if (this.#isWatching) return;
-    this.#isWatching = true;
+    if (this.#iterations !== undefined) return;
+    this.#iterations = 0;
     setImmediate(this.#onIterationEnd);
   }
 
   readonly #onIterationEnd = (): void => {
-    const nowMs = performance.now();
     // An iteration without a new connection shows that none waits.
-    this.#isWatching = this.#hasAccepted;
-    this.#hasAccepted = false;
-    if (!this.#isWatching || nowMs >= this.#pauseEndMs) this.#endPause();
-    if (!this.#isWatching) return;
-    if (this.#readingSinceMs === undefined) this.#readingSinceMs = nowMs;
-    else if (!this.isPausing) this.isPausing = true;
-    else if (this.#pauseEndMs === Number.POSITIVE_INFINITY) {
-      // The work that requests cause is deferred, so the first iteration of the pause still belongs to them.
-      this.#pauseEndMs = nowMs + Math.min(nowMs - this.#readingSinceMs, pauseMsMax);
+    if (!this.#hasAccepted) {
+      this.#iterations = undefined;
+      return this.#endPause();
     }
+    this.#hasAccepted = false;
+    const iterations = (this.#iterations ?? 0) + 1;
+    this.#iterations = iterations;
+    const nowMs = performance.now();
+    if (this.#pause === undefined) {
+      // A single connection causes no pause.
+      if (iterations > 1) this.#pause = { endIteration: iterations + pauseMax.iterations, endMs: nowMs + pauseMax.ms };
+    } else if (iterations >= this.#pause.endIteration || nowMs >= this.#pause.endMs) this.#endPause();
     setImmediate(this.#onIterationEnd);
   };
 
   #endPause(): void {
-    this.isPausing = false;
-    this.#readingSinceMs = undefined;
-    this.#pauseEndMs = Number.POSITIVE_INFINITY;
+    this.#pause = undefined;
     for (const resume of this.#resumes.splice(0)) resume();
   }
 }
