@@ -207,12 +207,13 @@ export class WatchStream {
     this.parked.delete(watcher);
   }
 
+  /** @internal */
   addVictim(watcher: Watcher, batch: WatchBatch): void {
     this.victims.set(watcher, batch);
     this.#budget.heldBytes += batch.bytes;
   }
 
-  /** Does nothing for a watcher that is no victim. */
+  /** @internal Does nothing for a watcher that is no victim. */
   removeVictim(watcher: Watcher): void {
     this.#budget.heldBytes -= this.victims.get(watcher)?.bytes ?? 0;
     this.victims.delete(watcher);
