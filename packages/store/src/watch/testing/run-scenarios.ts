@@ -1,7 +1,10 @@
 /** Runs many random scenarios, each on a store of its own, and checks that they reached what they are about. */
 
+import { bytesFromLatin1, crc32c } from "@etcd-ts/api";
 import fc from "fast-check";
 import { expect } from "vitest";
+import { MemoryBackend } from "../../memory-backend.js";
+import { Mvcc } from "../../mvcc/mvcc.js";
 import { FakeSource } from "./fake-source.js";
 import { command, Scenario, type ScenarioStore } from "./scenario.js";
 
@@ -18,6 +21,36 @@ export function fakeStore(): ScenarioStore {
   };
 }
 
+/** The real store, with next to no cache of records; the fake one runs beside it and knows the history. */
+export function mvccStore(): ScenarioStore {
+  const mvcc = new Mvcc({
+    backend: new MemoryBackend(),
+    leases: { leaseOf: () => 0n, attach: () => false, detach: () => {} },
+    crc32c,
+    ringSizeBytes: 256,
+    ringBufferBytes: 128,
+  });
+  const model = new FakeSource();
+  return {
+    source: mvcc,
+    history: model.history,
+    write: (writes, published) => {
+      model.write(writes);
+      mvcc.setListener(published);
+      const txn = mvcc.begin();
+      for (const { key, value } of writes) {
+        if (value === undefined) txn.deleteKey(key);
+        else txn.put(key, bytesFromLatin1(value), 0n);
+      }
+      mvcc.publish(txn);
+    },
+    compact: (revision) => {
+      mvcc.compact(revision);
+      mvcc.compactionStep(3);
+    },
+  };
+}
+
 export function runScenarios(
   newStore: () => ScenarioStore,
   options: { readonly seed: number; readonly numRuns: number; readonly commandsMax: number },
@@ -29,6 +62,7 @@ export function runScenarios(
     syncWatchersMax: fc.constantFrom(1, 2, 100),
     syncRevisionsMax: fc.constantFrom(1, 2, 1000),
     syncBytesMax: fc.constantFrom(1, 50, 100_000),
+    heldBytesMax: fc.constantFrom(1, 60, 300, 100_000, 100_000),
     packedBytesMin: fc.constantFrom(1, 30, 100_000),
   });
   const commands = fc.array(command, { minLength: commandsMax / 2, maxLength: commandsMax, size: "max" });
