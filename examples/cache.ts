@@ -4,11 +4,10 @@ import { createServer } from "node:http";
 import { connect, json } from "@etcd-ts/client";
 
 const [endpoint, port = "8080"] = process.argv.slice(2);
-await using etcd = connect(endpoint);
-let prices: ReadonlyMap<string, number> = new Map();
+const prices = await connect(endpoint).keyspace("prices/", json<number>()).view();
+const report = (): void => console.log(`${prices.size} prices`);
+prices.on("change", report);
 
 createServer((request, response) => {
   response.end(`${prices.get((request.url ?? "").slice(1)) ?? "not for sale"}\n`);
-}).listen(Number(port), "127.0.0.1");
-
-for await (prices of etcd.keyspace("prices/", json<number>()).follow()) console.log(`${prices.size} prices`);
+}).listen(Number(port), "127.0.0.1", report);

@@ -3,11 +3,14 @@
  * published fields.
  */
 
+import { execFile } from "node:child_process";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { EtcdClient } from "@etcd-ts/client";
 import { Metadata, Server, ServerCredentials, type ServerUnaryCall, type sendUnaryData } from "@grpc/grpc-js";
 import protobuf from "protobufjs";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { subjectCommand } from "../../harness/contract/subject-process.js";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
 
@@ -126,6 +129,32 @@ test("the calls that their caller samples are traced, and by a rate of 0 no othe
   expect(new Set(spans.map((span) => hex(span.traceId)))).toEqual(new Set([traceId]));
   expect(JSON.stringify(resources[0])).toMatch(/service.name.*store.*service.instance.id.*m1/);
   expect(JSON.stringify(spans)).not.toContain("v4lue");
+});
+
+test("with examples/tracing.ts, the member's span is a child of the client's", async ({ onTestFinished }) => {
+  const flags = ["--enable-distributed-tracing", `--distributed-tracing-address=127.0.0.1:${collectorPort}`];
+  const count = spans.length;
+  const traced = await Member.start({ name: "child", command: subjectCommand("etcd"), flags });
+  onTestFinished(() => traced.close());
+  const program = `
+    import { connect } from "@etcd-ts/client";
+    import { propagation, trace } from "@opentelemetry/api";
+    import { W3CTraceContextPropagator } from "@opentelemetry/core";
+    import { TracerProvider } from "@opentelemetry/sdk-trace";
+    import "./build/examples/tracing.js";
+    const onEnd = (span) => console.log(span.name, span.status.code, span.spanContext().spanId);
+    trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [{ onStart() {}, onEnd }] }));
+    propagation.setGlobalPropagator(new W3CTraceContextPropagator());
+    const { client } = connect(process.argv[1], { timeoutMs: 0 });
+    await client.kv.delete("a");
+    await client.lease.revoke(1n).catch(() => {});
+  `;
+  const args = ["--input-type=module", "--eval", program, traced.endpoint];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: repository });
+  await traced.stop();
+  const calls = spans.splice(count).filter(({ kind }) => kind === 2);
+  expect(stdout).toBe(calls.map((span, index) => `${span.name} ${2 * index} ${hex(span.parentSpanId)}\n`).join(""));
+  expect(calls).toHaveLength(2);
 });
 
 test("a put goes from the door through log and agreement to apply", () => {

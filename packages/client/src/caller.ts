@@ -13,6 +13,7 @@ import { isUnserved, MemberHealth } from "./member-health.js";
 import { attemptsMax, isTransient, mayRetry, outageWaitMs, retryDelayMs, usualTimeoutMs } from "./retry.js";
 import { keyHeader, RetryPositions } from "./retry-positions.js";
 import { Tokens } from "./tokens.js";
+import { isTraced, traced, tracedStream } from "./tracing.js";
 import type { CallReceiver, CancelSignal, ClientClock, Connection, ConnectionCall, Transport } from "./transport.js";
 import { judgeAttempt, type Sending, WriteAttempts } from "./write-attempts.js";
 
@@ -102,6 +103,8 @@ export class Caller {
   readonly transport: Transport;
   readonly clock: ClientClock;
   readonly health: MemberHealth;
+  /** @internal See `EtcdClient.responseCount`. */
+  responseCount = 0;
   readonly #options: CallerOptions;
   readonly #closing: AbortController = new AbortController();
   /**
@@ -153,11 +156,24 @@ export class Caller {
   }
 
   /** Makes a unary call, again where the rules of `retry.ts` allow it. */
-  async unary<Request, RequestInit, Response extends { readonly header: ResponseHeader | undefined }, ResponseInit>(
+  unary<Request, RequestInit, Response extends { readonly header: ResponseHeader | undefined }, ResponseInit>(
     method: Method<Request, RequestInit, Response, ResponseInit>,
     request: RequestInit,
     rules: CallRules,
     options: CallOptions = {},
+  ): Promise<WithHeader<Response>> {
+    if (!isTraced()) return this.#unary(method, request, rules, options);
+    const { signal, timeoutMs, onTrailers = () => {} } = options;
+    return traced(method.path, options.metadata, (metadata) =>
+      this.#unary(method, request, rules, { signal, timeoutMs, onTrailers, metadata }),
+    );
+  }
+
+  async #unary<Request, RequestInit, Response extends { readonly header: ResponseHeader | undefined }, ResponseInit>(
+    method: Method<Request, RequestInit, Response, ResponseInit>,
+    request: RequestInit,
+    rules: CallRules,
+    options: CallOptions,
   ): Promise<WithHeader<Response>> {
     const attempts = this.#attemptsOf(rules, options);
     const wire = wireOf(method, request, { encodesOnce: attempts !== undefined });
@@ -193,6 +209,7 @@ export class Caller {
           const { message, trailers = [] } = await (rules.endpoint === undefined && this.health.hasChoice
             ? this.#sendTracked(connection, method.path, wire, state, sending)
             : send({ connection, opener: connection, attempts }, method.path, wire, sending));
+          this.responseCount++;
           options.onTrailers?.(trailers);
           return withHeader(message);
         } catch (thrown) {
@@ -271,10 +288,22 @@ export class Caller {
   }
 
   /** Opens a stream on the next ready server. Rejects with `EtcdError` when there is none, or no token. */
-  async openStream(
+  openStream(
     method: { readonly path: string },
     receiver: CallReceiver,
     options: StreamOptions = {},
+  ): Promise<ConnectionCall> {
+    if (!isTraced()) return this.#openStream(method, receiver, options);
+    const { signal, timeoutMs } = options;
+    return tracedStream(method.path, options.metadata, receiver, (metadata, observed) =>
+      this.#openStream(method, observed, { ...options, signal, timeoutMs, metadata }),
+    );
+  }
+
+  async #openStream(
+    method: { readonly path: string },
+    receiver: CallReceiver,
+    options: StreamOptions,
   ): Promise<ConnectionCall> {
     const { signal, timeoutMs } = options;
     const deadline = timeoutMs === undefined ? undefined : this.clock.now() + timeoutMs;

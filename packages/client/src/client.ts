@@ -156,7 +156,7 @@ export class EtcdClient {
   readonly auth: AuthClient;
   readonly quota: QuotaClient;
   /**
-   * Ends the announcements, campaigns and waits for locks that begin while it is set. A test server sets one for each test.
+   * Ends the views, announcements, campaigns and waits for locks that begin while it is set. A test server sets one for each test.
    *
    * @internal
    */
@@ -209,6 +209,16 @@ export class EtcdClient {
    */
   forgetToken(): void {
     this.#caller.forgetToken();
+  }
+
+  /** @internal The default timeout of a call; undefined if there is no limit. */
+  get timeoutMs(): number | undefined {
+    return this.#caller.timeoutMs;
+  }
+
+  /** @internal The number of unary calls that have succeeded. */
+  get responseCount(): number {
+    return this.#caller.responseCount;
   }
 
   get endpoints(): readonly string[] {

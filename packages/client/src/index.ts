@@ -30,6 +30,7 @@ export {
 } from "./etcd/keyspace.js";
 export type { Lease } from "./etcd/lease.js";
 export type { KeyspacePageOptions, ListOptions, Page, PrefixOptions } from "./etcd/listing.js";
+export type { View } from "./etcd/view.js";
 export { HistoryChangedError } from "./history-check.js";
 export { KeepAlive, type KeepAliveOptions } from "./keep-alive.js";
 export { type Bytes, type RangeOptions, toBytes, toText } from "./keys.js";
@@ -54,6 +55,7 @@ export {
 export { type Quota, QuotaClient, type QuotaRule } from "./quota.js";
 export { SocketTransport, type SocketTransportOptions, type TlsOptions } from "./socket-transport.js";
 export type { ConnectionStatus, StatusListener } from "./status.js";
+export type { TracedCall } from "./tracing.js";
 export {
   type CallReceiver,
   type CancelSignal,

@@ -79,7 +79,7 @@ describe("a mistake in the arguments", () => {
     ["conditions made by compare", () => etcd.commit({ if: [undefined] })],
     ["the operator", () => js.compare.version("k", ">=", 1)],
     ["must be an integer", () => js.compare.modRevision("k", "=", "new")],
-    ["schema.parse", () => js.json({ parse() {} })],
+    ["a Standard Schema or a function", () => js.json({ parse() {} })],
     ['"n/a" cannot be encoded: not positive', () => etcd.keyspace("n/", positive).put("a", -1)],
     ['"n/a" cannot be encoded: not positive', () => etcd.keyspace("n/", positive).op.put("a", Number.NaN)],
   ])("is a TypeError before anything is sent: %s", async (message, call) => {

@@ -31,13 +31,15 @@ export interface WatchOptions extends RangeOptions {
   readonly signal?: CancelSignal | undefined;
   /** Further metadata; watches with different metadata are on different streams. */
   readonly metadata?: MetadataEntries | undefined;
+  /** @internal No other watch can then hold up its progress responses, or gets them. */
+  readonly hasOwnStream?: boolean | undefined;
 }
 
 const watchRules: Rules = { ...requestRules, fromRevision: 'use "startRevision"' };
 
 export class WatchClient {
   readonly #caller: Caller;
-  readonly #streams: Map<string, WatchStream> = new Map();
+  readonly #streams: Map<string | symbol, WatchStream> = new Map();
   readonly #setBusy = (isBusy: boolean): void => this.#caller.setBusy(isBusy);
 
   constructor(caller: Caller) {
@@ -56,7 +58,7 @@ export class WatchClient {
       filter === undefined
         ? []
         : [filter === "noPut" ? WatchCreateRequest_FilterType.NOPUT : WatchCreateRequest_FilterType.NODELETE];
-    const name = streamName(options);
+    const name = options.hasOwnStream === true ? Symbol() : streamName(options);
     const stream = this.#stream(name, options);
     const request = { ...wireRange(key, options), startRevision, prevKv, progressNotify, filters };
     const onAbort = (): void => watcher.end(signal === undefined ? undefined : abortReason(signal));
@@ -94,7 +96,7 @@ export class WatchClient {
     for (const stream of this.#streams.values()) stream.endAll(closedError());
   }
 
-  #stream(name: string, { requireLeader = true, metadata }: WatchOptions): WatchStream {
+  #stream(name: string | symbol, { requireLeader = true, metadata }: WatchOptions): WatchStream {
     let stream = this.#streams.get(name);
     if (stream === undefined) {
       stream = new WatchStream(this.#caller, { requireLeader, metadata });

@@ -63,7 +63,7 @@ describe(`the examples with ${subject.name}`, () => {
 
   it("are short", () => {
     const names = readdirSync(join(repository, "examples"));
-    expect(names.length).toBe(6);
+    expect(names.length).toBe(7);
     for (const name of names) {
       const lines = readFileSync(join(repository, "examples", name), "utf8")
         .trimEnd()

@@ -3,6 +3,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
+import { setTimeout } from "node:timers/promises";
 import { connect, HistoryChangedError } from "@etcd-ts/client";
 import { describe, expect, it } from "vitest";
 import { subject } from "../../../harness/contract/client-servers.js";
@@ -36,6 +37,39 @@ describe.concurrent(`the SDK through outages of ${subject.name}`, () => {
     await expect(changes.next()).rejects.toBeInstanceOf(HistoryChangedError);
     if (!lock.signal.aborted) await once(lock.signal, "abort");
     expect(await etcd.commit({ if: [lock.fence] })).toBe(false);
+  });
+
+  it("takes a view back to the lower revision of a restore", async ({ onTestFinished }) => {
+    const member = await Member.start({ name: "viewed", command, flags: ["--election-timeout=500"] });
+    onTestFinished(() => member.close());
+    await using etcd = connect(member.endpoint, { timeoutMs: 60_000 });
+    const config = etcd.keyspace("config/");
+    await config.put("kept", "1");
+    const snapshot = await saveSnapshot(member);
+    const old = await config.put("rewritten", "before");
+    await config.put("lost", "1");
+    const view = await config.view();
+
+    await restore(member, snapshot);
+    expect((await config.put("rewritten", "after")).revision).toBe(old.revision);
+    await view.waitFor(old.revision);
+    expect([view.revision, Object.fromEntries(view)]).toEqual([old.revision, { kept: "1", rewritten: "after" }]);
+  });
+
+  it("does not confirm a view while its member has no leader", async ({ onTestFinished }) => {
+    const trio = await Trio.start({ name: "leaderless", command });
+    onTestFinished(() => trio.close());
+    await using etcd = connect(trio.leader.endpoint, { timeoutMs: 60_000 });
+    const config = etcd.keyspace("config/");
+    await config.put("a", "1");
+    const view = await config.view();
+    const { followers } = trio;
+    await Promise.all(followers.map((member) => member.stop({ force: true })));
+    const lostAt = new Date();
+    await setTimeout(11_000);
+    expect([view.get("a"), view.confirmedAt <= lostAt]).toEqual(["1", true]);
+    await Promise.all(followers.map((member) => member.boot()));
+    await expect.poll(() => view.confirmedAt > lostAt).toBe(true);
   });
 
   it("renews, reads, writes and watches past a frozen follower", async ({ onTestFinished }) => {

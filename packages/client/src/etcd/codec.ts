@@ -1,18 +1,23 @@
 /** How values become bytes and back. */
 
+import { types } from "node:util";
 import { brand } from "@etcd-ts/api";
+import { warnOnce } from "../ignored-options.js";
 import { toBytes, toText } from "../keys.js";
-import { check, is } from "../options.js";
+import { check, is, type Rule } from "../options.js";
+import { isStandardSchema, parse, type StandardSchema } from "./standard-schema.js";
 
 /**
  * `decode` throws for bytes that are not a valid value. `get` then rejects with an `InvalidValueError`; loops skip the
  * key.
  */
-export interface Codec<T> {
+export interface Codec<T, Input = T> {
   /** Throws for a value that cannot be encoded. */
-  encode(value: T): Uint8Array;
+  encode(value: Input): Uint8Array;
   /** The bytes may be kept, not changed. */
   decode(bytes: Uint8Array): T;
+  /** What is read can differ from what was written, also in its type. Writes then resolve with the value as it is read. */
+  readonly transforms?: boolean;
 }
 
 /** A stored value that the keyspace's codec cannot decode. `cause` is what the codec threw. */
@@ -46,28 +51,50 @@ type ByteArray = Uint8Array<any>;
 /** The bytes as they are. */
 export const bytes: Codec<ByteArray> = { encode: toBytes, decode: (stored) => stored.slice() };
 
+/** JSON that an asynchronous schema of Valibot checks when it is read. The values are promises. */
+export function json<Output, Input = Output>(
+  schema: StandardSchema<Input, Output> & { readonly async: true },
+): Codec<Promise<Output>, Input> & { readonly transforms: true };
 /**
- * JSON. `validate` makes a `T` of what was parsed, or throws: a schema's `parse` fits. It also checks what is written, in
- * the form in which readers will parse it. An asynchronous one checks only what is read, and the values are its promises.
- * Without it, values are not checked.
+ * JSON that a Standard Schema checks, such as one of zod or Valibot. Writes take the schema's input and store it as it is. Reads
+ * give the schema's output. An asynchronous schema checks only what is read, and the values are promises.
  */
-export function json<T>(validate?: (value: unknown) => T): Codec<T> {
+export function json<Output, Input = Output>(
+  schema: StandardSchema<Input, Output>,
+): Codec<Output, Input> & { readonly transforms: true };
+/**
+ * JSON. `validate` makes a `T` of what was parsed, or throws. It also checks what is written, in the form in which readers will
+ * parse it. An asynchronous one checks only what is read, and the values are its promises. Without it, values are not checked.
+ */
+export function json<T>(validate?: (value: unknown) => T): Codec<T>;
+export function json(given?: StandardSchema | ((value: unknown) => unknown)): Codec<unknown> {
+  if (isStandardSchema(given)) return { ...json((value) => parse(given, value)), transforms: true };
   // Plain JavaScript callers may pass null for no validator.
-  validate ??= undefined;
-  if (validate !== undefined) check("the argument of json, such as schema.parse,", validate, is.function);
+  const validate = given ?? undefined;
+  if (validate !== undefined) check("the argument of json", validate, validatorRule);
   return {
     encode: (value) => {
       const encoded = JSON.stringify(value);
       if (encoded === undefined) throw new TypeError(`${typeof value} has no JSON form`);
+      // A replacer is slow, so it runs only where a collection may have been lost.
+      if (encoded.includes("{}")) JSON.stringify(value, warnOfCollection);
       if (validate !== undefined) handled(validate(JSON.parse(encoded)));
       return toBytes(encoded);
     },
     decode: (stored) => {
       // Some editors start a file with a byte order mark, which JSON.parse refuses.
       const value: unknown = JSON.parse(toText(stored).replace(/^\ufeff/, ""));
-      return validate === undefined ? (value as T) : handled(validate(value));
+      return validate === undefined ? value : handled(validate(value));
     },
   };
+}
+
+const validatorRule: Rule = { ...is.function, expected: "a Standard Schema or a function" };
+
+function warnOfCollection(_key: string, value: unknown): unknown {
+  if (types.isMap(value)) warnOnce("json stores a Map as {}", "write Object.fromEntries(map)");
+  if (types.isSet(value)) warnOnce("json stores a Set as {}", "write [...set]");
+  return value;
 }
 
 /**

@@ -38,10 +38,10 @@ export function entryOf<T>(fields: Entry<T>): Entry<T> {
 
 export class Entries<T> {
   readonly prefix: string;
-  readonly #codec: Codec<T>;
+  readonly #codec: Codec<T, unknown>;
   readonly #onInvalid: (error: InvalidValueError) => void;
 
-  constructor(prefix: string, codec: Codec<T>, onInvalid: (error: InvalidValueError) => void) {
+  constructor(prefix: string, codec: Codec<T, unknown>, onInvalid: (error: InvalidValueError) => void) {
     this.prefix = prefix;
     this.#codec = codec;
     this.#onInvalid = onInvalid;
@@ -51,13 +51,18 @@ export class Entries<T> {
     return this.prefix + check("the key", key, is.name);
   }
 
-  encode(key: string, value: T): Uint8Array {
+  encode(key: string, value: unknown): Uint8Array {
     try {
       return this.#codec.encode(value);
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : String(cause);
       throw new TypeError(`the value for ${JSON.stringify(this.prefix + key)} cannot be encoded: ${why}`, { cause });
     }
+  }
+
+  /** The value that a write resolves with. */
+  asRead(key: string, value: unknown): T {
+    return this.#codec.transforms === true ? this.#codec.decode(this.encode(key, value)) : (value as T);
   }
 
   /** Throws `InvalidValueError`. */

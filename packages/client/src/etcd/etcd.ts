@@ -99,6 +99,11 @@ export class Etcd implements AsyncDisposable {
 
   /** The keys that start with `prefix`, named without it. Values are text unless a codec says otherwise. */
   keyspace(prefix: string): Keyspace<string>;
+  keyspace<T, Input>(
+    prefix: string,
+    codec: Codec<T, Input> & { readonly transforms: true },
+    options?: KeyspaceOptions,
+  ): Keyspace<T, Input>;
   keyspace<T>(prefix: string, codec: Codec<T>, options?: KeyspaceOptions): Keyspace<T>;
   keyspace(
     prefix: string,
@@ -199,7 +204,7 @@ export class Etcd implements AsyncDisposable {
     return this;
   }
 
-  /** Ends all calls and loops. */
+  /** Ends all calls, loops and views. */
   close(): void {
     this.client.close();
   }

@@ -71,7 +71,7 @@ export async function* valuesOf<V>(
   for await (const { values } of states) yield values;
 }
 
-function needsNewRead(error: unknown): boolean {
+export function needsNewRead(error: unknown): boolean {
   if (error instanceof HistoryChangedError) return true;
   return isEtcdError(error) && (error.reason === "compacted" || error.reason === "futureRev");
 }

@@ -25,12 +25,14 @@ import {
 } from "./listing.js";
 import { checkDeleteAll, rulesOf } from "./method-rules.js";
 import { currentAndLaterEvents, readKeys, watchEvents } from "./reads.js";
+import { UpdateQueue } from "./update-queue.js";
+import { openView, type View } from "./view.js";
 
 /** The options of `Etcd.keyspace`. */
 export interface KeyspaceOptions {
   /**
-   * Called for each stored value that `list`, `watch`, `follow` or `history` skips because it cannot be decoded. What it throws
-   * ends the loop. Default: a process warning.
+   * Called for each stored value that `list`, `watch`, `follow`, `view` or `history` skips because it cannot be decoded. What it throws
+   * ends a loop. Default: a process warning.
    */
   readonly onInvalid?: ((error: InvalidValueError) => void) | undefined;
 }
@@ -70,9 +72,9 @@ export interface KeyspaceCompares {
 const conflictsMax = 1000;
 const conflictPauseMsMax = 100;
 
-/** The keys below a prefix, named without it; made by `Etcd.keyspace`. */
-export class Keyspace<T> {
-  readonly op: KeyspaceOps<T> = {
+/** The keys below a prefix, named without it; made by `Etcd.keyspace`. Reads give a `T`, and writes take an `Input`. */
+export class Keyspace<T, Input = T> {
+  readonly op: KeyspaceOps<Input> = {
     put: (key, value, options = {}): ExpiringOp => {
       const { ttl, ...rest } = checkExpiry("op.put", options, rulesOf.opPut);
       this.#checkNoExpiryIsLost({ ttl, lease: rest.lease });
@@ -97,7 +99,7 @@ export class Keyspace<T> {
   /** The name of an expiry option that was given to the keyspace, where it has no effect. */
   readonly #misplacedExpiry: string | undefined;
 
-  constructor(client: EtcdClient, prefix: string, codec: Codec<T>, options: KeyspaceOptions = {}) {
+  constructor(client: EtcdClient, prefix: string, codec: Codec<T, Input>, options: KeyspaceOptions = {}) {
     // A program that only reads or only writes needs only one half of a codec.
     check("the codec's encode or decode", codec?.encode ?? codec?.decode, is.function);
     const { onInvalid = warnOfInvalid } = checkOptions("keyspace", options, rulesOf.keyspace);
@@ -151,20 +153,25 @@ export class Keyspace<T> {
    * Writes a value. With `ifRevision` it does so only if the key was last written at that revision, or, with 0, does
    * not exist. Otherwise it resolves with undefined.
    */
-  put(key: string, value: T, options: ExpiryOptions & { readonly ifRevision: number }): Promise<Entry<T> | undefined>;
-  put(key: string, value: T, options?: ExpiryOptions): Promise<Entry<T>>;
+  put(
+    key: string,
+    value: Input,
+    options: ExpiryOptions & { readonly ifRevision: number },
+  ): Promise<Entry<T> | undefined>;
+  put(key: string, value: Input, options?: ExpiryOptions): Promise<Entry<T>>;
   async put(
     key: string,
-    value: T,
+    value: Input,
     options: ExpiryOptions & { readonly ifRevision?: number } = {},
   ): Promise<Entry<T> | undefined> {
     const { ifRevision, lease = 0n, ttl, ...call } = checkExpiry("put", options, rulesOf.put);
     this.#checkNoExpiryIsLost({ ttl, lease });
     const name = check("the key", key, is.name);
+    const read = this.#entries.asRead(name, value);
     if (ifRevision === undefined && ttl === undefined) {
       const [fullKey, bytes] = [this.#entries.fullKey(name), this.#entries.encode(name, value)];
       const { header } = await this.#client.kv.put(fullKey, bytes, { ...call, lease });
-      return entryOf({ key: name, value, revision: header.revision, lease });
+      return entryOf({ key: name, value: read, revision: header.revision, lease });
     }
     const txn = {
       compare: ifRevision === undefined ? [] : [this.compare.revision(name, ifRevision)],
@@ -172,23 +179,32 @@ export class Keyspace<T> {
     };
     const { response, leases } = await expiringTxn(this.#client, txn, call);
     if (!response.succeeded) return undefined;
-    return entryOf({ key: name, value, revision: response.header.revision, lease: leases.get(ttl ?? 0) ?? lease });
+    return entryOf({
+      key: name,
+      value: read,
+      revision: response.header.revision,
+      lease: leases.get(ttl ?? 0) ?? lease,
+    });
   }
 
   /**
    * Writes what `change` makes of the current value, and starts again when somebody else wrote the key meanwhile, so `change`
    * may run several times. When it returns undefined, nothing is written, even if it has changed its argument. The key keeps its
-   * lease, unless the options give one. Resolves with the stored entry.
+   * lease, unless the options give one. Resolves with the stored entry. Competing calls of one client run one at a time.
    */
-  update(key: string, change: (value: T | undefined) => T | Promise<T>, options?: ExpiryOptions): Promise<Entry<T>>;
   update(
     key: string,
-    change: (value: T | undefined) => T | undefined | Promise<T | undefined>,
+    change: (value: T | undefined) => Input | Promise<Input>,
+    options?: ExpiryOptions,
+  ): Promise<Entry<T>>;
+  update(
+    key: string,
+    change: (value: T | undefined) => Input | undefined | Promise<Input | undefined>,
     options?: ExpiryOptions,
   ): Promise<Entry<T> | undefined>;
   async update(
     key: string,
-    change: (value: T | undefined) => T | undefined | Promise<T | undefined>,
+    change: (value: T | undefined) => Input | undefined | Promise<Input | undefined>,
     options: ExpiryOptions = {},
   ): Promise<Entry<T> | undefined> {
     check("the callback of update", change, is.function);
@@ -196,16 +212,22 @@ export class Keyspace<T> {
     const name = this.#entries.fullKey(key);
     const { clock } = this.#client;
     const call = wholeCall(clock, wait);
+    const queue = new UpdateQueue(this.#client, name);
     return bounded(clock, wait, async (bounds) => {
       for (let conflicts = 0; conflicts < conflictsMax; conflicts++) {
-        const [kv] = (await beforeWrite(this.#client.kv.get(name, call), call)).kvs;
-        // The callback gets a copy of its own, because it may change it.
-        const copy = this.#decode(kv && { ...kv, value: kv.value.slice() });
-        const value = await bounds.race(Promise.resolve(change(copy?.value)));
-        if (value === undefined) return this.#decode(kv);
-        const lease = ttl === undefined ? (given ?? kv?.lease) : undefined;
-        const written = await this.put(key, value, { ...call, ifRevision: kv?.modRevision ?? 0, lease, ttl });
-        if (written !== undefined) return written;
+        if (conflicts > 0 || queue.isInUse) await queue.enter(bounds.signal, call.timeoutMs);
+        try {
+          const [kv] = (await beforeWrite(this.#client.kv.get(name, call), call)).kvs;
+          // The callback gets a copy of its own, because it may change it.
+          const copy = this.#decode(kv && { ...kv, value: kv.value.slice() });
+          const value = await bounds.race(Promise.resolve(change(copy?.value)));
+          if (value === undefined) return this.#decode(kv);
+          const lease = ttl === undefined ? (given ?? kv?.lease) : undefined;
+          const written = await this.put(key, value, { ...call, ifRevision: kv?.modRevision ?? 0, lease, ttl });
+          if (written !== undefined) return written;
+        } finally {
+          queue.leave();
+        }
         await this.#client.sleep(Math.min(conflictPauseMsMax, 2 ** conflicts) * clock.random(), bounds.signal);
       }
       throw new ConcurrencyError("updateConflict", JSON.stringify(name));
@@ -300,6 +322,22 @@ export class Keyspace<T> {
   followWithRevision(options: FollowOptions = {}, second?: unknown): Loop<FollowedState<T>> {
     warnOfSecondArgument("followWithRevision", second);
     return this.#follow(options, (states) => states);
+  }
+
+  /**
+   * A copy of the keys in memory, which is kept up to date until it is closed. It resolves when all keys have been read, and waits
+   * through an outage for that. `signal` and `timeoutMs` limit only this wait.
+   */
+  async view(options: FollowOptions = {}): Promise<View<T>> {
+    const {
+      keepLastValid = false,
+      prefix = "",
+      signal,
+      timeoutMs,
+      metadata,
+    } = checkOptions("view", options, rulesOf.follow);
+    const viewed = { entries: this.#entries, prefix: this.#entries.fullKey(prefix), keepLastValid };
+    return openView(this.#client, viewed, { signal, timeoutMs, metadata });
   }
 
   #follow<Item>(

@@ -3,10 +3,10 @@
  * `outcome` says whether a write may have happened.
  */
 
-import { EtcdError as ClientError, grpcCodeNames } from "@etcd-ts/api";
+import { brand, EtcdError as ClientError, grpcCodeNames } from "@etcd-ts/api";
 
 /** Marks errors that are expected to be transient. */
-export const RecoverableError: unique symbol = Symbol("RecoverableError");
+export const RecoverableError: unique symbol = Symbol.for("etcd-ts.etcd3.RecoverableError");
 
 /** Returns true for failures of the network or of a server that are expected to be transient. */
 export function isRecoverableError(error: Error): boolean {
@@ -96,6 +96,43 @@ export class STMConflictError extends Error {
     super("A conflict occurred executing the software transaction");
   }
 }
+
+const errorClasses = {
+  ClientRuntimeError,
+  ClientClosedError,
+  GRPCGenericError,
+  GRPCProtocolError,
+  GRPCInternalError,
+  GRPCCancelledError,
+  GRPCUnknownError,
+  GRPCInvalidArgumentError,
+  GRPCDeadlineExceededError,
+  GRPCNotFoundError,
+  GRPCAlreadyExistsError,
+  GRPCResourceExhastedError,
+  GRPCFailedPreconditionError,
+  GRPCAbortedError,
+  GRPCNotImplementedError,
+  GRPCOutOfRangeError,
+  GRPCDataLossError,
+  GRPCUnavailableError,
+  GRPCUnauthenticatedError,
+  EtcdError,
+  EtcdLeaseInvalidError,
+  EtcdRoleExistsError,
+  EtcdUserExistsError,
+  EtcdRoleNotGrantedError,
+  EtcdRoleNotFoundError,
+  EtcdUserNotFoundError,
+  EtcdLockFailedError,
+  EtcdAuthenticationFailedError,
+  EtcdInvalidAuthTokenError,
+  EtcdPermissionDeniedError,
+  EtcdWatchStreamEnded,
+  NotCampaigningError,
+  STMConflictError,
+};
+for (const [name, type] of Object.entries(errorClasses)) brand(type, `etcd3.${name}`);
 
 type ErrorClass = new (message: string) => Error;
 

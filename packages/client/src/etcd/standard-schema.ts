@@ -1,0 +1,43 @@
+/** The interface that zod, Valibot, ArkType and other libraries share. Source: standardschema.dev, version 1. */
+
+/** The part of a Standard Schema that `json` uses. */
+export interface StandardSchema<Input = unknown, Output = Input> {
+  readonly "~standard": {
+    readonly version: 1;
+    readonly validate: (value: unknown) => Result<Output> | Promise<Result<Output>>;
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
+  };
+}
+
+type Result<Output> = { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly Issue[] };
+
+interface Issue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
+
+/** An error's message names this many issues. Its property `issues` has all. */
+const namedIssuesMax = 5;
+
+/** A schema may be a function too. */
+export function isStandardSchema(value: unknown): value is StandardSchema {
+  return typeof (value as Partial<StandardSchema> | null | undefined)?.["~standard"]?.validate === "function";
+}
+
+/** Returns the schema's output or throws. If the schema is asynchronous, it returns a promise. */
+export function parse(schema: StandardSchema, value: unknown): unknown {
+  const result = schema["~standard"].validate(value);
+  // A promise of another realm, as under Jest, is no instance of Promise.
+  return "then" in result ? result.then(outputOf) : outputOf(result);
+}
+
+function outputOf(result: Result<unknown>): unknown {
+  if (!result.issues) return result.value;
+  const { issues } = result;
+  throw Object.assign(new TypeError(Array.from(issues).slice(0, namedIssuesMax).map(describe).join("; ")), { issues });
+}
+
+function describe({ message, path = [] }: Issue): string {
+  const keys = Array.from(path, (segment) => String(typeof segment === "object" ? segment.key : segment));
+  return keys.length === 0 ? message : `${keys.join(".")}: ${message}`;
+}

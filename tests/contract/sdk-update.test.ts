@@ -1,0 +1,100 @@
+/** Updates of one client that compete for a key, against our member and Go etcd. */
+
+import { Etcd, EtcdClient, json, nodeClock, SocketTransport } from "@etcd-ts/client";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { subject } from "../../harness/contract/client-servers.js";
+
+const times = (length, make) => Promise.all(Array.from({ length }, make));
+const increment = (value = 0) => value + 1;
+
+describe(`competing updates with ${subject.name}`, () => {
+  let server;
+  let count = 0;
+
+  beforeAll(async () => {
+    server = await subject.start();
+  });
+  afterAll(() => server?.close());
+
+  /** `attemptMs` replaces the time that an attempt may hold up the others. */
+  function counters(attemptMs) {
+    const setTimer = (delayMs, callback) => nodeClock.setTimer(delayMs === 250 ? attemptMs : delayMs, callback);
+    const transport = new SocketTransport({ endpoints: [server.endpoint], clock: nodeClock, dialTimeoutMs: 60_000 });
+    const etcd = new Etcd(new EtcdClient({ transport, clock: { ...nodeClock, setTimer }, timeoutMs: 0 }));
+    onTestFinished(() => etcd.close());
+    const prefix = `${count++}/`;
+    return { etcd, keys: () => etcd.keyspace(prefix, json()) };
+  }
+
+  /** Starts an update whose first attempt conflicts, and resolves when its second holds up the queue for ever. */
+  function hang(keys) {
+    let attempts = 0;
+    return new Promise((isHanging) => {
+      const change = async () => {
+        if (attempts++ === 0) return (await keys.put("a", 0)).value;
+        isHanging();
+        await new Promise(() => {});
+      };
+      void keys.update("a", change);
+    });
+  }
+
+  it("100 calls make at most 200 attempts, also when some throw", async () => {
+    const { keys } = counters(Number.POSITIVE_INFINITY);
+    let attempts = 0;
+    const results = await times(100, (_, index) => {
+      let own = 0;
+      const change = (value) => {
+        attempts++;
+        if (index % 10 === 9 && own++ > 0) throw new Error("mine");
+        return increment(value);
+      };
+      return keys()
+        .update("a", change)
+        .catch(({ message }) => message);
+    });
+    expect((await keys().get("a")).value).toBe(results.filter((result) => result !== "mine").length);
+    expect(attempts).toBeLessThanOrEqual(200);
+  });
+
+  it("a callback that hangs holds up no other call", async () => {
+    const keys = counters(20).keys();
+    await hang(keys);
+    const hanging = times(50, () => keys.update("a", () => new Promise(() => {})));
+    await Promise.race([hanging, times(5, () => keys.update("a", increment))]);
+    expect((await keys.get("a")).value).toBe(5);
+  });
+
+  it("a waiting call keeps its deadline and its signal, and ends with the client", async () => {
+    const { etcd, keys } = counters(Number.POSITIVE_INFINITY);
+    await hang(keys());
+    const aborting = new AbortController();
+    const [aborted, closed] = [{ signal: aborting.signal }, {}].map((options) =>
+      keys()
+        .update("a", increment, options)
+        .catch((error) => error),
+    );
+    aborting.abort();
+    expect(await aborted).toBe(aborting.signal.reason);
+    // The clock stands still, so the deadline cannot pass, and only its timers run.
+    etcd.client.clock.now = () => 0;
+    const { setTimer } = etcd.client.clock;
+    etcd.client.clock.setTimer = (delayMs, callback) => setTimer(delayMs === 500_000 ? 0 : delayMs, callback);
+    expect((await keys().update("a", increment, { timeoutMs: 1_000_000 })).value).toBe(1);
+    etcd.close();
+    expect(await closed).toMatchObject({ code: 1, outcome: "notDone" });
+  });
+
+  it("callbacks can update their own key and each other's", async () => {
+    const keys = counters(20).keys();
+    const nested = (key, inner) => {
+      let attempts = 0;
+      return keys.update(key, async (value) => {
+        if (attempts++ < 2) await keys.update(inner, (same = 0) => same);
+        return increment(value);
+      });
+    };
+    await times(3, () => Promise.all([nested("a", "a"), nested("a", "b"), nested("b", "a")]));
+    expect((await keys.getMany(["a", "b"])).map(({ value }) => value)).toEqual([6, 3]);
+  });
+});
