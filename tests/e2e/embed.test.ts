@@ -193,3 +193,27 @@ test("a start that fails right after opening the data releases them", async () =
   const { client } = (await start({ dataDir })).client;
   expect((await client.kv.put("key", "value")).header.revision).toBe(2);
 });
+
+test.each([
+  [undefined, 'write startEtcd({ memory: true }) or startEtcd({ dataDir: "PATH" })'],
+  ["data", "write startEtcd({ memory: true })"],
+  [{ port: 2399 }, 'startEtcd has no option "port"; write clientUrl: "http://127.0.0.1:2399"'],
+  [{ memory: true, logLevel: "info" }, 'startEtcd has no option "logLevel"; write "log-level"'],
+  [{ inMemory: true }, 'no option "inMemory"; it takes memory, dataDir, clientUrl and'],
+  [{ "snapshot-count": "many" }, 'invalid value "many" for flag -snapshot-count'],
+])("says in one line what to write instead of %j", async (options, advice) => {
+  const error = await startEtcd(options).catch((thrown) => thrown);
+  expect(error.message).toContain(advice);
+  expect(error.message).not.toContain("\n");
+});
+
+test.each(["Bun", "Deno"])("refuses a data directory on %s", async (runtime) => {
+  const dataDir = mkdtempSync(join(tmpdir(), "etcd-runtime-"));
+  process.versions[runtime.toLowerCase()] = "1";
+  try {
+    await expect(startEtcd({ dataDir })).rejects.toThrow(`a data directory needs Node: ${runtime} cannot lock it`);
+  } finally {
+    delete process.versions[runtime.toLowerCase()];
+    rmSync(dataDir, { recursive: true });
+  }
+});

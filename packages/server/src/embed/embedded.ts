@@ -47,6 +47,11 @@ const clientFlags = ["listen-client-urls", "advertise-client-urls"];
 
 /** Starts a member and resolves when it is ready. Rejects with `BootstrapError` when the options are not valid. */
 export async function startEtcd(options: EmbedOptions, startOptions: StartOptions = {}): Promise<EmbeddedEtcd> {
+  if (options === undefined || options === null || (typeof options === "string" && options !== "")) {
+    throw new BootstrapError(
+      'startEtcd needs options: write startEtcd({ memory: true }) or startEtcd({ dataDir: "PATH" })',
+    );
+  }
   const { config, etcd } = await startOnFreePorts(portChoices(options), startOptions);
   const client = connect(etcd.clientUrls);
   const owner = trustedOwnClient(etcd.member, config);
@@ -77,6 +82,7 @@ async function startOnFreePorts(
     value === undefined ? [] : [[name, String(value)] as const],
   );
   const loaded = configFromFlags(Object.fromEntries(texts));
+  if (loaded.kind === "usage") throw new BootstrapError(optionError(loaded.text, flags));
   if (loaded.kind !== "run") throw new BootstrapError(loaded.kind === "refused" ? loaded.error : loaded.text);
   try {
     return { config: loaded.config, etcd: await startMember(loaded.config, startOptions) };
@@ -84,6 +90,28 @@ async function startOnFreePorts(
     if (others.length === 0 || !/EADDRINUSE|address already in use/.test(String(error))) throw error;
     return startOnFreePorts(others, startOptions);
   }
+}
+
+/** The first line of `usage` names the mistake. The rest is about the command line. */
+function optionError(usage: string, flags: EmbedOptions): string {
+  const [mistake = ""] = usage.split("\n");
+  const name = /^flag provided but not defined: -(.*)/.exec(mistake)?.[1];
+  return name === undefined ? mistake : `startEtcd has no option "${name}"; ${adviceFor(name, flags)}`;
+}
+
+function adviceFor(name: string, flags: EmbedOptions): string {
+  if (/^(client-?)?(port|host|hostname|url|endpoints?)$/i.test(name)) {
+    const port = Number(flags[name]);
+    return `write clientUrl: "http://127.0.0.1:${Number.isInteger(port) ? port : 2379}"`;
+  }
+  const flag = name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+  if (flag !== name && !isUnknownFlag(flag)) return `write "${flag}"`;
+  return 'it takes memory, dataDir, clientUrl and etcd\'s flags by name, such as "log-level"';
+}
+
+function isUnknownFlag(name: string): boolean {
+  const loaded = configFromFlags({ [name]: "" });
+  return loaded.kind === "usage" && loaded.text.startsWith("flag provided but not defined");
 }
 
 async function deleteAll({ auth, kv, lease, maintenance }: EtcdClient): Promise<void> {

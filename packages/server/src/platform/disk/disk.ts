@@ -129,9 +129,10 @@ export class NodeDisk implements Disk {
     path: string,
     { isShared }: { readonly isShared: boolean } = { isShared: false },
   ): Promise<DiskLock | undefined> {
-    // Bun ends the process at the native call (oven-sh/bun#18546).
-    if (process.versions["bun"] !== undefined)
-      throw new Error("a data directory needs Node: Bun cannot lock it; a member with `memory` runs on both");
+    // Bun and Deno end the process at the native call, for lack of a libuv function (oven-sh/bun#18546).
+    const runtime = ["Bun", "Deno"].find((name) => process.versions[name.toLowerCase()] !== undefined);
+    if (runtime !== undefined)
+      throw new Error(`a data directory needs Node: ${runtime} cannot lock it; a member with \`memory\` runs on both`);
     const fd = await attempt("open", path, () =>
       this.calls.open(path, isShared ? openFlags.read : openFlags.write, fileMode),
     );
