@@ -8,40 +8,19 @@
 import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join, relative, resolve, sep } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join, resolve } from "node:path";
 import { build } from "rolldown";
 import { repository } from "../harness/repository.js";
+import { copyDeclarations } from "./packing/imports.js";
 
 const packages = join(repository, "packages");
 const entry = join(packages, "client/dist/compat/etcd3/index.js");
-const moduleSpecifier = /\b(from |import ?\(?)"((?:\.|@etcd-ts\/)[^"]*)"/g;
-
-/** Copies the declarations of a module and of all that they import to `types`, with relative imports only. */
-function copyDeclarations(module: string, types: string, copied: Set<string>): void {
-  if (copied.has(module)) return;
-  copied.add(module);
-  const name = module.replace(/\.js$/, ".d.ts");
-  const text = readFileSync(name, "utf8")
-    .replace(/^\/\/# sourceMappingURL=.*$/m, "")
-    .replace(moduleSpecifier, (_, keyword: string, specifier: string) => {
-      const imported = specifier.startsWith(".")
-        ? resolve(dirname(module), specifier)
-        : fileURLToPath(import.meta.resolve(specifier));
-      copyDeclarations(imported, types, copied);
-      return `${keyword}"./${relative(dirname(module), imported).replaceAll(sep, "/")}"`;
-    });
-  const target = join(types, relative(packages, name));
-  mkdirSync(dirname(target), { recursive: true });
-  writeFileSync(target, text);
-}
-
 const destination = resolve(process.argv[2] ?? join(repository, "build"));
 const directory = mkdtempSync(join(tmpdir(), "etcd-ts-etcd3-"));
 try {
   const output = { format: "cjs", exports: "named", strict: true, file: join(directory, "index.js") } as const;
   await build({ input: entry, platform: "node", logLevel: "warn", output });
-  copyDeclarations(entry, join(directory, "types"), new Set());
+  copyDeclarations([entry], join(directory, "types"));
   copyFileSync(join(repository, "LICENSE"), join(directory, "LICENSE"));
   const { version, license, engines } = JSON.parse(readFileSync(join(packages, "client/package.json"), "utf8"));
   const manifest = {

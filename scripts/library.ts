@@ -7,23 +7,18 @@
  */
 
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { basename, dirname, join, relative, sep } from "node:path";
+import { basename, dirname, join, sep } from "node:path";
 import { build } from "rolldown";
-import { manifestOf, partsOf } from "../harness/packaging/manifests.js";
+import { partsOf } from "../harness/packaging/manifests.js";
 import { repository } from "../harness/repository.js";
 import { isIncluded } from "./library/included.js";
+import { addCommonJs } from "./packing/commonjs.js";
+import { sourceMapComment, withRelativeImports } from "./packing/imports.js";
 import { bundledLicenses, licensesFile } from "./release/licenses.js";
 
 const anyImport = /\b(?:from |import ?\(?)"([^"]+)"/g;
-const ownImport = /\b(from |import ?\(?)"@etcd-ts\/(\w+)([^"]*)"/g;
 
-/** The path of the file that `@etcd-ts/NAME` + `subpath` stands for, as `importer` has to write it. */
-function relativeImport(importer: string, name: string, subpath: string): string {
-  const target = manifestOf(name).exports?.[`.${subpath}`]?.default;
-  if (target === undefined) throw new Error(`${importer} imports @etcd-ts/${name}${subpath}, which is not exported`);
-  const path = join(repository, "packages", name, target.replace(/^\.\/dist\//, "lib/"));
-  return `./${relative(dirname(importer), path).replaceAll(sep, "/")}`.replace(/^\.\/\.\./, "..");
-}
+const libOf = (name: string): string => join(repository, "packages", name, "lib");
 
 /** Replaces a module by a bundle of it and the included libraries. Its other imports stay as they are. */
 async function includeLibraries(module: string): Promise<void> {
@@ -49,13 +44,13 @@ for (const name of ["server", ...partsOf("server")]) {
   for (const file of readdirSync(join(directory, "dist"), { recursive: true, encoding: "utf8" })) {
     if (!/\.(js|d\.ts)$/.test(file) || file.split(sep).includes("testing")) continue;
     const target = join(directory, "lib", file);
-    const text = readFileSync(join(directory, "dist", file), "utf8")
-      .replace(/^\/\/# sourceMappingURL=.*$/m, "")
-      .replace(ownImport, (_, keyword, part, subpath) => `${keyword}"${relativeImport(target, part, subpath)}"`);
+    const compiled = readFileSync(join(directory, "dist", file), "utf8").replace(sourceMapComment, "");
+    const text = withRelativeImports(compiled, target, libOf);
     mkdirSync(dirname(target), { recursive: true });
     writeFileSync(target, text);
     const imports = Array.from(text.matchAll(anyImport), ([, specifier = ""]) => specifier);
     if (file.endsWith(".js") && imports.some(isIncluded)) await includeLibraries(target);
   }
 }
+await addCommonJs(libOf("client"));
 writeFileSync(join(repository, licensesFile), bundledLicenses().join("\n\n"));

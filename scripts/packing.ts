@@ -1,78 +1,98 @@
 /**
- * Makes a package whole for `npm pack`, so that its tarball installs alone: puts the licence into it, and those of our packages
- * that it is made of, and marks the exports of its deprecated entry points.
- * npm runs this in the package's directory before (`add`) and after (`remove`).
+ * Makes a package whole for `npm pack`, so that its tarball installs alone with any package manager. The packages that it is made
+ * of go into `dist/parts`, and are imported by relative paths.
+ * npm packs the package's own directory, so `add` replaces its `dist` and its manifest, and `remove` puts them back.
  *
  *   npm pack --workspace=@etcd-ts/client
  */
 
-import { copyFileSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { basename, join, relative } from "node:path";
+import { manifestOf, partsOf } from "../harness/packaging/manifests.js";
 import { repository } from "../harness/repository.js";
-import { withDeprecations, withoutDeprecations } from "./api/deprecation.js";
+import { withDeprecations } from "./api/deprecation.js";
 import { supportedEntryPoints, unpromisedSubpath } from "./api/surface.js";
+import { addCommonJs } from "./packing/commonjs.js";
+import { withRelativeImports } from "./packing/imports.js";
+import { packedManifest } from "./packing/manifest.js";
 import { bundledLicenses, licensesFile } from "./release/licenses.js";
 
-interface Manifest {
-  readonly files?: readonly string[];
-  readonly exports?: Readonly<Record<string, { readonly types?: string }>>;
-  readonly dependencies?: Readonly<Record<string, string>>;
-  readonly bundleDependencies?: readonly string[];
-}
-
 const directory = process.cwd();
-const parts = join(directory, "node_modules/@etcd-ts");
-const license = join(directory, "LICENSE");
-
-function manifestOf(path: string): Manifest {
-  return JSON.parse(readFileSync(join(path, "package.json"), "utf8")) as Manifest;
-}
-
-/** The packages that one is made of, and those that these are made of. */
-function partsOf(path: string): ReadonlySet<string> {
-  const names = new Set<string>();
-  const { dependencies = {}, bundleDependencies = [] } = manifestOf(path);
-  const missing = Object.keys(dependencies).find(
-    (name) => name.startsWith("@etcd-ts/") && !bundleDependencies.includes(name),
-  );
-  if (missing !== undefined) throw new Error(`${path} would not install alone: add ${missing} to bundleDependencies`);
-  for (const name of bundleDependencies) {
-    const part = join(repository, "packages", basename(name));
-    for (const each of [part, ...partsOf(part)]) names.add(each);
-  }
-  return names;
-}
+const name = basename(directory);
+const staged = join(repository, "build/packing", name, "staged");
+const originals = join(repository, "build/packing", name, "originals");
+const replaced = ["dist", "package.json"];
 
 /** As `files` in the packages' own manifests. */
 function isShipped(path: string): boolean {
-  return !/\.test\.ts$|\/(testing|testdata)(\/|$)/.test(path);
+  return !/\.test\.ts$|\/(testing|testdata)(\/|$)/.test(relative(repository, path));
 }
 
-function editDeprecatedEntryPoints(path: string, edit: (declarations: string) => string): void {
-  for (const [subpath, { types }] of Object.entries(manifestOf(path).exports ?? {})) {
-    const isSupported = supportedEntryPoints.includes(basename(path) + subpath.slice(1));
-    if (types === undefined || isSupported || unpromisedSubpath.test(subpath)) continue;
-    writeFileSync(join(path, types), edit(readFileSync(join(path, types), "utf8")));
+function edit(file: string, change: (text: string) => string): void {
+  writeFileSync(file, change(readFileSync(file, "utf8")));
+}
+
+/** Writes the files that replace the package's own. */
+async function stage(): Promise<void> {
+  const dist = join(staged, "dist");
+  const distOf = (part: string): string => (part === name ? dist : join(dist, "parts", part, "dist"));
+  rmSync(staged, { recursive: true, force: true });
+  cpSync(join(directory, "dist"), dist, { recursive: true });
+  for (const part of partsOf(name)) {
+    for (const each of ["dist", "src"]) {
+      const options = { recursive: true, filter: isShipped };
+      cpSync(join(repository, "packages", part, each), join(dist, "parts", part, each), options);
+    }
   }
+  for (const file of readdirSync(dist, { recursive: true, encoding: "utf8" }).map((each) => join(dist, each))) {
+    if (/\.(js|d\.ts)$/.test(file)) edit(file, (text) => withRelativeImports(text, file, distOf));
+  }
+  for (const [subpath, { types }] of Object.entries(manifestOf(name).exports ?? {})) {
+    const isSupported = supportedEntryPoints.includes(name + subpath.slice(1));
+    if (types !== undefined && !isSupported && !unpromisedSubpath.test(subpath))
+      edit(join(staged, types), withDeprecations);
+  }
+  if (name === "client") await addCommonJs(dist);
+  writeFileSync(join(staged, "package.json"), `${JSON.stringify(packedManifest(name), undefined, 2)}\n`);
 }
 
-const isAdding = process.argv[2] === "add";
-editDeprecatedEntryPoints(directory, isAdding ? withDeprecations : withoutDeprecations);
-rmSync(join(directory, licensesFile), { force: true });
-rmSync(parts, { recursive: true, force: true });
-rmSync(license, { force: true });
-if (isAdding) {
-  if (manifestOf(directory).files?.includes(licensesFile)) {
+async function add(): Promise<void> {
+  if (existsSync(originals)) {
+    remove();
+    // A build since then has written to the wrong `dist`.
+    rmSync(join(directory, "tsconfig.tsbuildinfo"), { force: true });
+    throw new Error(`an interrupted pack of ${name} has been undone; run npm run build, and pack again`);
+  }
+  await stage();
+  if (manifestOf(name).files?.includes(licensesFile)) {
     writeFileSync(join(directory, licensesFile), bundledLicenses().join("\n\n"));
   }
-  copyFileSync(join(repository, "LICENSE"), license);
-  for (const part of partsOf(directory)) {
-    const target = join(parts, basename(part));
-    mkdirSync(target, { recursive: true });
-    copyFileSync(join(part, "package.json"), join(target, "package.json"));
-    for (const name of ["dist", "src"])
-      cpSync(join(part, name), join(target, name), { recursive: true, filter: isShipped });
-    // The client re-exports some of their names, which must not inherit a mark that an interrupted run has left.
-    editDeprecatedEntryPoints(target, withoutDeprecations);
+  copyFileSync(join(repository, "LICENSE"), join(directory, "LICENSE"));
+  mkdirSync(originals);
+  for (const file of replaced) {
+    renameSync(join(directory, file), join(originals, file));
+    renameSync(join(staged, file), join(directory, file));
   }
 }
+
+function remove(): void {
+  for (const file of replaced.filter((each) => existsSync(join(originals, each)))) {
+    rmSync(join(directory, file), { recursive: true, force: true });
+    renameSync(join(originals, file), join(directory, file));
+  }
+  rmSync(join(repository, "build/packing", name), { recursive: true, force: true });
+  for (const file of [licensesFile, "LICENSE"]) rmSync(join(directory, file), { force: true });
+}
+
+if (process.argv[2] === "add") await add();
+else remove();

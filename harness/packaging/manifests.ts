@@ -6,9 +6,10 @@ import { repository } from "../repository.js";
 
 export interface Manifest {
   readonly private?: boolean;
-  readonly exports?: Readonly<Record<string, { readonly default?: string }>>;
+  readonly exports?: Readonly<Record<string, { readonly types?: string; readonly default?: string }>>;
   readonly dependencies?: Readonly<Record<string, string>>;
-  readonly bundleDependencies?: readonly string[];
+  readonly devDependencies?: Readonly<Record<string, string>>;
+  readonly files?: readonly string[];
 }
 
 const scope = "@etcd-ts/";

@@ -19,6 +19,7 @@ import { Checks, report } from "../../harness/checks/checks.js";
 import { Member } from "../../harness/member.js";
 import { install, pack, run } from "../../harness/packaging/packed.js";
 import { repository } from "../../harness/repository.js";
+import { checkManagers } from "./install-managers.js";
 import { checkGitInstalls, checkTarball, lintTarballs } from "./install-package.js";
 
 interface Lockfile {
@@ -122,11 +123,13 @@ async function checkPackages(checks: Checks, parent: string, { isAll }: { readon
     match(runScript(projects.get("client") ?? "", script, join(repository, "bin/etcd")), /^the SDK works/);
   });
   await checks.run("the client's types", () => checkTypes(projects.get("client") ?? ""));
+  let tarball = "";
   await checks.run("the tarball of etcd-ts, publint and attw", async () => {
-    const tarball = await checkTarball(parent);
+    tarball = await checkTarball(parent);
     const imported = isAll ? [tarball, tarballs.get("client") ?? "", tarballs.get("server") ?? ""] : [tarball];
     await lintTarballs(parent, [tarball, ...tarballs.values()], imported);
   });
+  await checkManagers(checks, parent, { "@etcd-ts/client": tarballs.get("client") ?? "", "etcd-ts": tarball });
 }
 
 const { values } = parseArgs({ options: { all: { type: "boolean" }, sample: { type: "boolean" } } });

@@ -132,7 +132,7 @@ export async function checkTarball(parent: string): Promise<string> {
   return join(parent, name);
 }
 
-/** `publint` for every tarball; `attw` for those that users import from. Our packages are ES modules only. */
+/** `publint` for every tarball; `attw` for those that users import from. All but the client are ES modules only. */
 export async function lintTarballs(parent: string, all: readonly string[], imported: readonly string[]): Promise<void> {
   const tools = install(parent, "linters", "publint@0.3.25", "@arethetypeswrong/cli@0.18.5");
   const tool = (name: string, ...args: string[]): Promise<string> =>

@@ -1,0 +1,46 @@
+/** The manifest of a package in its tarball. */
+
+import { type Manifest, manifestOf } from "../../harness/packaging/manifests.js";
+
+/** The client's entry points, which CommonJS programs can load too: the path of each module without its extension, by subpath. */
+export const clientEntryPoints: Readonly<Record<string, string>> = {
+  ".": "index",
+  "./compat/etcd3": "compat/etcd3/index",
+};
+
+/** The path of a client's module among the CommonJS files in `directory`, without its extension. */
+export function commonJsPath(directory: string, module: string): string {
+  return `${directory}/cjs/client/dist/${module}`;
+}
+
+/** Node and bundlers take the ES module even for `require`, so that a program has one copy. Jest takes the CommonJS one. */
+export function clientExport(directory: string, module: string): object {
+  const [esm, cjs] = [`${directory}/${module}`, commonJsPath(directory, module)];
+  return {
+    types: { require: `${cjs}.d.ts`, default: `${esm}.d.ts` },
+    "module-sync": `${esm}.js`,
+    module: `${esm}.js`,
+    require: `${cjs}.js`,
+    default: `${esm}.js`,
+  };
+}
+
+/** It names none of our other packages, because Yarn and Bun ask the registry even for `bundleDependencies`. */
+export function packedManifest(name: string): object {
+  const { dependencies = {}, devDependencies: _, exports = {}, ...rest }: Manifest = manifestOf(name);
+  const libraries = Object.entries(dependencies).filter(([dependency]) => !dependency.startsWith("@etcd-ts/"));
+  const compiled = Object.entries(exports).map(([subpath, { types, default: code }]) => [
+    subpath,
+    { types, default: code },
+  ]);
+  const manifest = { ...rest, dependencies: Object.fromEntries(libraries), exports: Object.fromEntries(compiled) };
+  if (name !== "client") return manifest;
+  const entryPoints = Object.entries(clientEntryPoints);
+  return {
+    ...manifest,
+    exports: Object.fromEntries(entryPoints.map(([subpath, module]) => [subpath, clientExport("./dist", module)])),
+    // With `module: commonjs`, TypeScript 5 ignores `exports`.
+    types: `${commonJsPath("./dist", "index")}.d.ts`,
+    typesVersions: { "*": { "compat/etcd3": [`${commonJsPath("./dist", "compat/etcd3/index")}.d.ts`] } },
+  };
+}

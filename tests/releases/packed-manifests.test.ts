@@ -1,0 +1,32 @@
+/** The manifests that the tarballs get. tests/e2e/install-managers.ts installs them. */
+
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { manifestOf } from "../../harness/packaging/manifests.js";
+import { repository } from "../../harness/repository.js";
+import { clientEntryPoints, clientExport, packedManifest } from "../../scripts/packing/manifest.js";
+
+const published = readdirSync(join(repository, "packages")).filter((name) => !manifestOf(name).private);
+const whole = JSON.parse(readFileSync(join(repository, "package.json"), "utf8"));
+
+it("no packed manifest names another package of ours", () => {
+  expect(published).toContain("client");
+  for (const { name, ...rest } of [whole, ...published.map(packedManifest)]) {
+    expect(JSON.stringify(rest), name).not.toContain("@etcd-ts/");
+  }
+});
+
+it.each(published)("%s keeps its entry points, and its libraries", (name) => {
+  const { exports, dependencies } = packedManifest(name);
+  expect(Object.keys(exports)).toEqual(Object.keys(manifestOf(name).exports));
+  const libraries = Object.keys(manifestOf(name).dependencies ?? {}).filter((each) => !each.startsWith("@etcd-ts/"));
+  expect(Object.keys(dependencies)).toEqual(libraries);
+});
+
+it("the whole package exports the client as the SDK's does, with CommonJS for require", () => {
+  for (const [subpath, module] of Object.entries(clientEntryPoints)) {
+    expect(whole.exports[`./client${subpath.slice(1)}`]).toEqual(clientExport("./packages/client/lib", module));
+    expect(packedManifest("client").exports[subpath].require).toContain("/cjs/");
+  }
+});
