@@ -17,7 +17,25 @@ const preamble = `
   import { bytes, connect, isEtcdError, json, op } from "@etcd-ts/client";
   import { etcdForTests, startEtcd } from "@etcd-ts/server";
   import * as hooks from "node:test";
+  import * as v from "valibot";
+  import { z } from "zod";
   const etcd = connect(process.argv[2]);
+`;
+
+/** It is compiled and never called. */
+const schemaTypes = `
+  export async function types(): Promise<unknown> {
+    const zod = etcd.keyspace("", json(z.string().transform(Number)));
+    const valibot = etcd.keyspace("", json(v.pipe(v.string(), v.transform(Number))));
+    const later = etcd.keyspace("", json(v.pipeAsync(v.number(), v.checkAsync(async () => true))));
+    // @ts-expect-error A write takes the input.
+    await zod.put("a", 1);
+    // @ts-expect-error
+    await valibot.update("a", () => 1);
+    const promised: Promise<number> = (await later.put("a", 1)).value;
+    const view: ReadonlyMap<string, number> = await zod.view();
+    return [(await valibot.update("a", (last = 0) => last.toFixed())).value.toFixed(), promised, view];
+  }
 `;
 
 const compilerOptions = {
@@ -35,7 +53,7 @@ function moduleOf(endpoint: string): string {
     const body = code.replaceAll(/^import .*\n/gm, "").replaceAll("127.0.0.1:2379", endpoint);
     return `await (async () => {\n${body}\n})();`;
   });
-  return `${preamble}${functions.join("\n")}\netcd.close();\n`;
+  return `${preamble}${schemaTypes}${functions.join("\n")}\netcd.close();\n`;
 }
 
 /** Writes the module's JavaScript beside it; returns what is wrong with its types. */
@@ -72,8 +90,9 @@ it("the examples of the SDK's page compile and run", async () => {
       ...["apples were 3", "apples were 2", "apples were 12"],
       "served hi",
       ...["day 05-31", "page 2 has 06-01 and is the last", "shared: true"],
-      ...["skipped ports/mail", "web 80"],
+      ...["skipped ports/mail", "web 80 tcp"],
       "created: true",
+      ...["changed keys: 1", "dark mode: true"],
       "level is info",
       "level is debug",
       "ordered tea",
