@@ -15,11 +15,16 @@ import { repository } from "../../harness/repository.js";
 
 type Command = readonly [string, ...string[]];
 
+/** How a package manager adds a package, and how it runs a program. Yarn 4 has no node_modules. */
+interface Manager {
+  readonly add: Command;
+  readonly node: Command;
+}
+
 const tools = ["pnpm@12", "yarn1@npm:yarn@1", "yarn4@npm:@yarnpkg/cli-dist@4", "bun@1", "jest@30", "typescript@5"];
 const commandTimeoutMs = 900_000;
 
-/** How each adds a package, and how it runs a program. Yarn 4 has no node_modules. */
-function managersIn(modules: string): Record<string, { readonly add: Command; readonly node: Command }> {
+function managersIn(modules: string): Record<string, Manager> {
   const node = [process.execPath] as const;
   const [yarn1, yarn4] = [join(modules, "yarn1/bin/yarn.js"), join(modules, "yarn4/bin/yarn.js")];
   return {
@@ -87,6 +92,7 @@ function emptyProject(directory: string, scopeRegistry: string): void {
   const files = {
     "package.json": JSON.stringify({ private: true }),
     "yarn.lock": "",
+    "pnpm-workspace.yaml": "allowBuilds: { lmdb: false, msgpackr-extract: false }\n",
     ".npmrc": `registry=${registry}\n@etcd-ts:registry=${scopeRegistry}\n`,
     ".yarnrc": `registry "${registry}"\n`,
     ".yarnrc.yml": JSON.stringify({
@@ -121,21 +127,23 @@ export async function checkManagers(checks: Checks, parent: string, tarballs: Re
   }).listen(0, "127.0.0.1");
   await once(registry, "listening");
   const member = await Member.start({ name: "managers", command: [process.execPath, join(repository, "bin/etcd")] });
-  try {
-    for (const [manager, { add, node }] of Object.entries(managersIn(modules))) {
-      for (const [name, tarball] of Object.entries(tarballs)) {
-        const project = join(parent, `${manager}-${name}`.replace(/\W/g, "-"));
-        const client = name === "etcd-ts" ? "etcd-ts/client" : name;
-        await checks.run(`${name} with ${manager}`, async () => {
-          emptyProject(project, `http://127.0.0.1:${(registry.address() as AddressInfo).port}/`);
-          await runIn(project, add, tarball).finally(() => deepStrictEqual(lookups.splice(0), []));
-          writeFileSync(join(project, "program.mjs"), program(client) + (name === "etcd-ts" ? embedding : ""));
-          strictEqual(await runIn(project, node, "program.mjs", member.endpoint), "green true\n");
-        });
-        if (manager !== "npm") continue;
-        await checks.run(`${client} from CommonJS`, () => checkCommonJs(project, modules, client, member.endpoint));
-      }
+  const checkManager = async ([manager, { add, node }]: [string, Manager]): Promise<void> => {
+    for (const [name, tarball] of Object.entries(tarballs)) {
+      const project = join(parent, `${manager}-${name}`.replace(/\W/g, "-"));
+      const client = name === "etcd-ts" ? "etcd-ts/client" : name;
+      await checks.run(`${name} with ${manager}`, async () => {
+        emptyProject(project, `http://127.0.0.1:${(registry.address() as AddressInfo).port}/`);
+        await runIn(project, add, tarball);
+        writeFileSync(join(project, "program.mjs"), program(client) + (name === "etcd-ts" ? embedding : ""));
+        strictEqual(await runIn(project, node, "program.mjs", member.endpoint), "green true\n");
+      });
+      if (manager !== "npm") continue;
+      await checks.run(`${client} from CommonJS`, () => checkCommonJs(project, modules, client, member.endpoint));
     }
+  };
+  try {
+    await Promise.all(Object.entries(managersIn(modules)).map(checkManager));
+    await checks.run("no installer has looked up a package of ours", () => deepStrictEqual(lookups, []));
   } finally {
     registry.close();
     await member.close();
