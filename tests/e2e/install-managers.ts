@@ -3,7 +3,7 @@
 import { deepStrictEqual, strictEqual } from "node:assert";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -85,12 +85,19 @@ async function runIn(directory: string, [file, ...first]: Command, ...args: stri
   return stdout;
 }
 
+/** Yarn resolves the native binaries of every platform, and a mirror of the registry may have only this one's. */
+function withoutOtherPlatforms(): Record<string, string> {
+  const { packages } = JSON.parse(readFileSync(join(repository, "package-lock.json"), "utf8"));
+  const absent = Object.keys(packages).filter((path) => packages[path].os && !existsSync(join(repository, path)));
+  return Object.fromEntries(absent.map((path) => [path.replace(/^.*node_modules\//, ""), "link:./absent"]));
+}
+
 /** An empty project that looks for our scope at `scopeRegistry`, and for everything else where npm does. */
-function emptyProject(directory: string, scopeRegistry: string): void {
+function emptyProject(directory: string, scopeRegistry: string, manifest: object): void {
   mkdirSync(directory);
   const registry = run(directory, "npm", "config", "get", "registry").trim();
   const files = {
-    "package.json": JSON.stringify({ private: true }),
+    "package.json": JSON.stringify({ private: true, ...manifest }),
     "yarn.lock": "",
     "pnpm-workspace.yaml": "allowBuilds: { lmdb: false, msgpackr-extract: false }\n",
     ".npmrc": `registry=${registry}\n@etcd-ts:registry=${scopeRegistry}\n`,
@@ -132,7 +139,8 @@ export async function checkManagers(checks: Checks, parent: string, tarballs: Re
       const project = join(parent, `${manager}-${name}`.replace(/\W/g, "-"));
       const client = name === "etcd-ts" ? "etcd-ts/client" : name;
       await checks.run(`${name} with ${manager}`, async () => {
-        emptyProject(project, `http://127.0.0.1:${(registry.address() as AddressInfo).port}/`);
+        const manifest = manager.startsWith("Yarn") ? { resolutions: withoutOtherPlatforms() } : {};
+        emptyProject(project, `http://127.0.0.1:${(registry.address() as AddressInfo).port}/`, manifest);
         await runIn(project, add, tarball);
         writeFileSync(join(project, "program.mjs"), program(client) + (name === "etcd-ts" ? embedding : ""));
         strictEqual(await runIn(project, node, "program.mjs", member.endpoint), "green true\n");

@@ -131,6 +131,15 @@ async function followed(method, options) {
   return [...(state instanceof Map ? state : state.values)].join(" ");
 }
 
+async function viewed(options) {
+  const decode = (bytes) => String(JSON.parse(String(Buffer.from(bytes))));
+  await using view = await etcd.keyspace("k/", { decode }, { onInvalid() {} }).view(options);
+  const changed = new Promise((resolve) => view.on("change", resolve));
+  await other.commit({ then: [keys.op.put("a", "{"), keys.op.put("b", "4")] });
+  await changed;
+  return [...view].join(" ");
+}
+
 async function led(options) {
   const work = async () => Promise.reject({ shown: await stored("k/held/") });
   return etcd.lead("k/held", "v", work, options).catch((error) => error.shown ?? Promise.reject(error));
@@ -210,6 +219,7 @@ const methods = {
   ],
   follow: [(o) => followed("follow", o), "b,4", following],
   followWithRevision: [(o) => followed("followWithRevision", o), "b,4", following],
+  view: [viewed, "b,4", following],
   commit: [(o) => written(etcd.commit(putA(), o)), "v 3/900", { ...misplaced, ...refused("prefix") }],
   commitWithRevision: [
     (o) => written(etcd.commitWithRevision(putA(), o)),
@@ -267,7 +277,7 @@ const lowLevel = {
 const asOfOld = {
   ...{ get: "1", getMany: "1 -", count: 1, list: "1", page: "1" },
   ...Object.fromEntries(Object.keys(lowLevel).map((name) => [name, "1"])),
-  ...refused("remainingTtl history watch watchKey follow followWithRevision"),
+  ...refused("remainingTtl history watch watchKey follow followWithRevision view"),
   ...refused("put update delete deleteAll commit commitWithRevision op.put op.delete"),
 };
 const asLock = refused("deleteAll op.put op.delete");
