@@ -60,7 +60,7 @@ export function accidentalAdditions(
   }
   // Members are compared by name alone, because the names of the types in a report are not stable.
   for (const [owner, name] of promised.flatMap(membersIn)) {
-    if (oldMembers.has(name) || protocolFields.has(name) || mentioned.has(name)) continue;
+    if (oldMembers.has(name) || protocolFields.has(name) || mentioned.has(name.replace(/^~/, ""))) continue;
     lines.add(`${owner}.${name}: is new, and the manual does not mention it; document it, or mark it @internal`);
   }
   return [...lines].sort();
