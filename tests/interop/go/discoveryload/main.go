@@ -4,7 +4,7 @@
 //
 // 5,000 instances of 50 services each hold a key with a lease of 10 s. They share 500 clients. Another 200 clients each
 // watch one service, and 20 instances are replaced each second. Each client has one connection. The connections begin
-// evenly spread over the members, and one that breaks moves to the next member.
+// evenly spread over the members, and those of a member that stops move evenly to the others, as behind a load balancer.
 //
 // It prints a line of JSON when all instances are registered, and one for each command on standard input:
 //
@@ -77,7 +77,11 @@ func main() {
 // By default, Go's client would connect to every member.
 func connect(number int) *clientv3.Client {
 	first := number % flag.NArg()
-	return loads.Connect(slices.Concat(flag.Args()[first:], flag.Args()[:first]),
+	endpoints := slices.Concat(flag.Args()[first:], flag.Args()[:first])
+	if number/flag.NArg()%2 == 1 {
+		slices.Reverse(endpoints[1:])
+	}
+	return loads.Connect(endpoints,
 		grpc.WithDisableServiceConfig(), grpc.WithDefaultServiceConfig(`{"loadBalancingPolicy": "pick_first"}`))
 }
 
