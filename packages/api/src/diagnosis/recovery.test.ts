@@ -79,3 +79,28 @@ test("a replica is no member only if it is cut off and the leader does not list 
   expect(kinds({})).not.toContain("notMember");
   expect(kinds(voters, { leader: "2", connected: ["2"] })).not.toContain("notMember");
 });
+
+test.each([
+  ["a forced start", 10, "etcdctl --endpoints=http://c1 alarm disarm"],
+  ["a restore", 15, `etcdctl --endpoints="\${ENDPOINTS:?}" alarm disarm`],
+])("%s is followed by disarming, if there is an alarm", (_, index, command) => {
+  const alarms = [{ kind: "NOSPACE", memberId: "2" }];
+  expect(advice(lost(up("1", 10), up("4", index), { alarms }))).toContain(command);
+  expect(advice(lost(up("1", 10), up("4", index)))).not.toContain("disarm");
+});
+
+const serving = (id, connected) => up(id, 10, { leader: "2", connected: [...connected] });
+
+test.each([
+  ["is unreachable", down("4")],
+  ["runs", serving("4", "123")],
+])("a replica that no voter reaches and that %s may have moved", (_, replica) => {
+  const text = advice(stateOf([serving("1", "23"), serving("2", "13"), serving("3", "12"), replica]));
+  expect(text).toContain("etcdctl --endpoints=http://c1,http://c2,http://c3 member update 4 --peer-urls=");
+});
+
+test("the steps for NOSPACE defragment the replicas too", () => {
+  const alarms = [{ kind: "NOSPACE", memberId: "2" }];
+  const text = advice(stateOf([serving("2", "4"), serving("4", "2")], { alarms }));
+  expect(text).toContain("--endpoints=http://c2,http://c4 --command-timeout=10m defrag");
+});

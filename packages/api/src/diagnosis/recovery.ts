@@ -3,7 +3,7 @@
 import { type ClusterState, nameAndUrlOf, nameOf, type ReportedMember } from "./cluster-state.js";
 import { mayDiverge, peerUrlTaken } from "./histories.js";
 import { shellWord } from "./shell.js";
-import { checks, etcdctlAt, memberUrl, type RemedyContext, type Step, variable } from "./steps.js";
+import { checks, etcdctlAt, etcdctlFor, memberUrl, type RemedyContext, type Step, variable } from "./steps.js";
 import { hasAutoMembership, isUp } from "./topology.js";
 import { isWaiting } from "./waiting.js";
 import type { DiagnosisWords } from "./words.js";
@@ -56,6 +56,7 @@ function recoverySteps(context: RemedyContext): readonly Step[] {
     ...(silent.length > 0 ? [{ text: words.startLearners(namesOf(silent)), commands: [] }] : []),
     ...comparisonSteps(context, best),
     ...(best.isLearner ? restoreSteps(context, best) : [forcedStartStep(context, best)]),
+    ...disarmSteps(context, best),
     { text: last.join(" "), commands: [] },
   ];
 }
@@ -86,6 +87,13 @@ function forcedStartStep({ words, commandLineOf }: RemedyContext, voter: Reporte
   ].join(" ");
   // Under systemd the data directory is a symbolic link, and without -H only the link would be copied.
   return { text, commands: [...copies.map((paths) => `cp -a -H ${paths}`), `etcd --force-new-cluster ${flags}`] };
+}
+
+/** Alarms are part of the data, so a forced start and a restore keep them. */
+function disarmSteps(context: RemedyContext, source: ReportedMember): readonly Step[] {
+  if (context.state.alarms.length === 0 && (source.probe.view?.alarms ?? []).length === 0) return [];
+  const command = etcdctlFor(context, source.isLearner ? [] : [source], "alarm disarm");
+  return [{ text: context.words.steps.disarmAfterRecovery, commands: [command] }];
 }
 
 /** A learner refuses `--force-new-cluster`. */

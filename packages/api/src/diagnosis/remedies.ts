@@ -42,13 +42,8 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
   switch (finding.kind) {
     case "twoClusters":
       return rivalSteps(words, finding.rival).map((text) => ({ text, commands: [] }));
-    case "copyHeld": {
-      const update = `member update ${formatId(finding.member.id)} --peer-urls=${variable("PEER_URLS")}`;
-      return [
-        { text: steps.emptyCopy, commands: [] },
-        { text: steps.updateUrls, commands: [etcdctl(context, update, finding.member)] },
-      ];
-    }
+    case "copyHeld":
+      return [{ text: steps.emptyCopy, commands: [] }, moveStep(context, finding.member)];
     case "joinMismatch":
       return [{ text: finding.setting === "join-token" ? steps.alignToken : steps.alignName, commands: [] }];
     case "noQuorum":
@@ -72,6 +67,7 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
     case "unreachable":
       return [
         { text: steps.restart, commands: checks(context, [finding.member]) },
+        ...learnerMoveSteps(context, [finding.member]),
         ...replacementSteps(context, steps.replace, finding.member, replaceCommand),
       ];
     case "notMember":
@@ -84,7 +80,10 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
     case "waiting":
       return waitingSteps(context, finding.member);
     case "unresponsive":
-      return [{ text: steps.checkProcess, commands: checks(context, [finding.member]) }];
+      return [
+        { text: steps.checkProcess, commands: checks(context, [finding.member]) },
+        ...learnerMoveSteps(context, [finding.member]),
+      ];
     case "unstarted":
       if (hasAutoMembership(state)) return [];
       return [
@@ -99,7 +98,7 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
     case "backupNotRestored":
       return [obstacleStep(finding.obstacle, words)];
     case "disconnected":
-      return [linkStep(words, finding)];
+      return [linkStep(words, finding), ...learnerMoveSteps(context, [finding.member, finding.peer])];
     default:
       return [];
   }
@@ -121,6 +120,16 @@ function corruptSteps(context: RemedyContext, memberId: string): readonly Step[]
 function linkStep(words: DiagnosisWords, { member, peer }: Extract<Finding, { kind: "disconnected" }>): Step {
   const [command = `curl --max-time 5 --url ${variable("PEER_URL")}/version`] = curl("curl", peer.peerUrls);
   return { text: words.checkLink(nameOf(member)), commands: [command] };
+}
+
+function moveStep(context: RemedyContext, member: ReportedMember): Step {
+  const update = `member update ${formatId(member.id)} --peer-urls=${variable("PEER_URLS")}`;
+  return { text: context.words.updateUrls(nameOf(member)), commands: [etcdctl(context, update, member)] };
+}
+
+/** A replica does not take `--join`, so nothing reports its move or updates its URL. */
+function learnerMoveSteps(context: RemedyContext, members: readonly ReportedMember[]): readonly Step[] {
+  return members.filter(({ isLearner }) => isLearner).map((learner) => moveStep(context, learner));
 }
 
 function onlyVoterOf({ members }: ClusterState): ReportedMember | undefined {
@@ -157,8 +166,8 @@ function disputeSteps(context: RemedyContext): readonly Step[] {
   const { state, words } = context;
   const { steps } = words;
   const missing = state.members.filter((member) => !isUp(state, member));
-  // A replica may be the only member that still has the right version. Other learners refuse the call.
-  const compared = state.members.filter(({ isLearner, probe }) => !isLearner || probe.view?.replica !== undefined);
+  // A replica may be the only member that still has the right version.
+  const compared = votersAndReplicas(state);
   const moveAside = `mv ${variable("DATA_DIR")}/member/lmdb-* "$(mktemp -d ${variable("DATA_DIR")}/wrong.XXXXXX)"`;
   return [
     ...(missing.length === 0 ? [] : [{ text: steps.startMissingVoters, commands: checks(context, missing) }]),
@@ -171,10 +180,16 @@ function disputeSteps(context: RemedyContext): readonly Step[] {
 
 function reclaimSteps(context: RemedyContext): readonly Step[] {
   const revision = context.revision > 0 ? String(context.revision) : variable("REVISION");
-  const commands = [`compaction --physical ${revision}`, "defrag"].map((command) =>
-    etcdctl(context, `--command-timeout=10m ${command}`),
-  );
+  const commands = [
+    etcdctl(context, `--command-timeout=10m compaction --physical ${revision}`),
+    etcdctlFor(context, votersAndReplicas(context.state), "--command-timeout=10m defrag"),
+  ];
   return [{ text: context.words.steps.reclaim, commands }];
+}
+
+/** Other learners refuse most calls. */
+function votersAndReplicas({ members }: ClusterState): readonly ReportedMember[] {
+  return members.filter(({ isLearner, probe }) => !isLearner || probe.view?.replica !== undefined);
 }
 
 function waitingSteps(context: RemedyContext, member: ReportedMember): readonly Step[] {

@@ -102,6 +102,8 @@ export const diagnosisWords = {
     `Do not stop ${member} yet: the quorum needs its vote. First bring back ${missing}. To check:`,
   checkLink: (member: string): string =>
     `A member that has just started or joined needs some seconds to connect. If it lasts, check firewalls and peer certificates. On the host of ${member}, this must respond:`,
+  updateUrls: (member: string): string =>
+    `Only if ${member} has moved and no longer runs at its old peer URL, set PEER_URLS to its new ones:`,
   moveLeaderToJoin: (leader: string, member: string): string =>
     `The leader ${leader} runs without --join, so it adds no member. Make ${member} the leader:`,
   noLeaderWithJoin: (leader: string): string =>
@@ -135,12 +137,13 @@ export const diagnosisWords = {
       "Give all members the same secret in their --join-token-file, and restart those whose file has changed since their start, one at a time. If you are changing the token, finish those restarts.",
     alignName:
       "Give all members the same --initial-cluster-token or, if none has that flag, the same --join. Restart those that you have changed, one at a time. If you are changing one of these flags, finish those restarts.",
-    updateUrls: "Only if the member has moved and no longer runs at its old URL, set PEER_URLS to its new ones:",
+    disarmAfterRecovery:
+      "The new cluster keeps the alarms of the old one, also those of removed members, and refuses writes until they are disarmed. Once it serves and the alarm's cause is removed, disarm them. For NOSPACE, run doctor again to see how to free space.",
     replaceByHand: `Or replace it by hand: stop it and run this command. While that waits, start the member with an empty data directory and the settings that it prints, in place of the --join flags. ${moveLog}`,
     checkPeers:
       "If it lasts, check the connections in the table below, and each member's log for slow disks. To see every member's state:",
     reclaim:
-      'Delete keys that you do not need, or raise --quota-backend-bytes (the memory limit, if the member logs "memory quota exceeded"). If you delete keys, repeat this check, because the revision below must include the deletion. Then discard all history and reclaim the space:',
+      'Delete keys that you do not need, or raise --quota-backend-bytes on all voters and replicas (the memory limit, if the member logs "memory quota exceeded"). If you delete keys, repeat this check, because the revision below must include the deletion. Then discard all history and reclaim the space:',
     disarm: "Disarm the alarm:",
     repairCopying: "It is repairing itself with a copy from another member, and will serve again. Check its disk.",
     repairWaiting:

@@ -298,6 +298,10 @@ export const healthWords = {
     english.keepVote,
     (member, missing) => `暂时不要停止 ${member}：多数派需要它的投票。请先恢复 ${missing}。检查命令：`,
   ),
+  updateUrls: both(
+    english.updateUrls,
+    (member) => `仅当 ${member} 已迁移且不再在旧的 peer URL 上运行时，将 PEER_URLS 设为它的新 URL：`,
+  ),
   moveLeaderToJoin: both(
     english.moveLeaderToJoin,
     (leader, member) => `leader ${leader} 没有设置 --join，因此不会添加成员。请让 ${member} 成为 leader：`,
@@ -334,11 +338,12 @@ export const healthWords = {
       "让所有成员的 --join-token-file 包含相同的密钥，然后逐个重启启动后该文件有变动的成员。如果正在更换令牌，请完成其余成员的重启。",
     alignName:
       "为所有成员设置相同的 --initial-cluster-token；如果都没有该参数，则设置相同的 --join。然后逐个重启改动过的成员。如果正在更改这些参数，请完成其余成员的重启。",
-    updateUrls: "仅当该成员已迁移且不再在旧 URL 上运行时：将 PEER_URLS 设为其新的 URL，然后执行：",
+    disarmAfterRecovery:
+      "新集群会保留旧集群的警报（包括已移除成员的警报），解除之前拒绝写入。待其开始服务且警报的原因消除后，请解除警报。如果是 NOSPACE，请再次运行 doctor 查看如何释放空间。",
     replaceByHand: `或者手动替换：停止该成员并执行以下命令，在命令等待期间以空数据目录启动该成员，并用命令输出的设置代替 --join 相关参数。${moveLog}`,
     checkPeers: "如果持续如此，请检查下表中的连接情况，并查看各成员日志中是否有磁盘过慢的记录。查看各成员状态：",
     reclaim:
-      "删除不需要的键，或调大 --quota-backend-bytes（若成员日志中有 “memory quota exceeded”，则调大内存上限）。如果删除了键，请重新检查，因为下面的修订版本必须包含该删除。然后清除全部历史并回收空间：",
+      "删除不需要的键，或在所有投票成员和副本上调大 --quota-backend-bytes（若成员日志中有 “memory quota exceeded”，则调大内存上限）。如果删除了键，请重新检查，因为下面的修订版本必须包含该删除。然后清除全部历史并回收空间：",
     disarm: "解除警报：",
     repairCopying: "它正在用其他成员的副本自行修复，完成后会恢复服务。请检查它的磁盘。",
     repairWaiting: "一旦有健康成员发来副本，它就会自行修复。仅当其日志表明没有成员能提供副本时，才继续下一步。",

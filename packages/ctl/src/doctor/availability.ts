@@ -169,7 +169,11 @@ function checkEndpoints({ given, state, probes }: Survey): readonly CheckResult[
   if (given.some(({ members }) => members !== undefined) || state.members.every(({ name }) => name !== ""))
     return results;
   const why = "With authentication on, it needs a client certificate, or --user and a quorum";
-  return [...results, result("endpoints", "unknown", `No member list was given, so members are shown by ID. ${why}.`)];
+  const roles = given.some(({ report }) => report !== undefined)
+    ? ""
+    : " A learner that is not among the endpoints is counted as a voter.";
+  const message = `No member list was given, so members are shown by ID. ${why}.${roles}`;
+  return [...results, result("endpoints", "unknown", message)];
 }
 
 function checkSize(context: RemedyContext): readonly CheckResult[] {

@@ -123,6 +123,22 @@ async function probeHttp(endpoint: string, connected: Connected): Promise<Parts>
   return { view, metrics, arguments: cmdline, report };
 }
 
+/**
+ * The member list from the member's own peer port, which asks for no password. Undefined if its command line does not name
+ * that port, or the port refuses. Never rejects.
+ */
+export async function membersAtPeerPort(
+  { arguments: words = [] }: EndpointProbe,
+  connected: Connected,
+): Promise<readonly ClusterMember[] | undefined> {
+  const [url] = flagValue(words, "initial-advertise-peer-urls")?.split(",") ?? [];
+  const base = url === undefined ? undefined : httpUrlOf(url, connected);
+  if (base === undefined) return undefined;
+  return getText(new URL("/members", base), { tls: connected.tls, ...connected.timed })
+    .then((text) => peerListIn(text ?? ""))
+    .catch(() => undefined);
+}
+
 interface PeerListEntry {
   readonly id: string;
   readonly name?: string;
@@ -181,10 +197,11 @@ export function commandLineIn(words: readonly string[] = []): CommandLine | unde
   const first = words.findIndex((word) => word.startsWith("-"));
   const flags = first < 0 ? [] : words.slice(first).filter((word) => !/^--?force-new-cluster(=|$)/.test(word));
   if (flags.some((word) => word.includes("xxxxx") || /^--?config-file(=|$)/.test(word))) return undefined;
-  const flagValue = (name: string): string | undefined => {
-    const at = flags.findLastIndex((word) => new RegExp(`^--?${name}(=|$)`).test(word));
-    return at < 0 ? undefined : (/=(.*)/s.exec(flags[at] ?? "")?.[1] ?? flags[at + 1]);
-  };
-  const dataDir = flagValue("data-dir");
-  return dataDir ? { flags, dataDir, walDir: flagValue("wal-dir") } : undefined;
+  const dataDir = flagValue(flags, "data-dir");
+  return dataDir ? { flags, dataDir, walDir: flagValue(flags, "wal-dir") } : undefined;
+}
+
+function flagValue(words: readonly string[], name: string): string | undefined {
+  const at = words.findLastIndex((word) => new RegExp(`^--?${name}(=|$)`).test(word));
+  return at < 0 ? undefined : (/=(.*)/s.exec(words[at] ?? "")?.[1] ?? words[at + 1]);
 }

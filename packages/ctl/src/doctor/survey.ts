@@ -19,7 +19,7 @@ import {
   withoutFormerLearners,
 } from "@etcd-ts/api/internal";
 import type { Connected } from "../context.js";
-import { type EndpointProbe, probeEndpoint } from "./endpoint-probe.js";
+import { type EndpointProbe, membersAtPeerPort, probeEndpoint } from "./endpoint-probe.js";
 
 export interface Survey {
   readonly state: ClusterState;
@@ -89,7 +89,7 @@ function isUnsettled(state: ClusterState): boolean {
 async function surveyOnce(connected: Connected): Promise<Survey> {
   const probeAll = (endpoints: readonly string[]): Promise<EndpointProbe[]> =>
     Promise.all(endpoints.map((endpoint) => probeEndpoint(endpoint, connected).then(withIdentity)));
-  const given = await probeAll(connected.endpoints);
+  const given = await withMemberLists(await probeAll(connected.endpoints), connected);
   // Peer ports log every client that they refuse, so they are asked only if the user has named one.
   const usesPeerPorts = given.some(({ isPeerPort }) => isPeerPort);
   const others = membersIn(listSources(given, []))
@@ -118,6 +118,23 @@ async function surveyOnce(connected: Connected): Promise<Survey> {
     alarms: furthest.find(({ alarms }) => alarms)?.alarms ?? views[0]?.alarms ?? [],
   };
   return { state: withoutFormerLearners(state), given, discovered, probes };
+}
+
+/** Without a leader nobody can sign in, and only a member list or a cluster report says which members vote. */
+async function withMemberLists(
+  probes: readonly EndpointProbe[],
+  connected: Connected,
+): Promise<readonly EndpointProbe[]> {
+  const isLeading = ({ view }: EndpointProbe): boolean => view !== undefined && view.leader === view.id;
+  if (probes.some((probe) => probe.members !== undefined || probe.report !== undefined || isLeading(probe)))
+    return probes;
+  return Promise.all(
+    probes.map(async (probe) => {
+      const members = probe.view?.leader === "0" ? await membersAtPeerPort(probe, connected) : undefined;
+      // An address such as localhost may lead to another member from here.
+      return members?.some(({ id }) => id === probe.view?.id) ? withIdentity({ ...probe, members }) : probe;
+    }),
+  );
 }
 
 /** Completes the view with what the same address has said in other responses. */

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { probeEndpoint } from "../endpoint-probe.js";
+import { membersAtPeerPort, probeEndpoint } from "../endpoint-probe.js";
 import { surveyCluster } from "../survey.js";
 
-vi.mock("../endpoint-probe.js", () => ({ probeEndpoint: vi.fn() }));
+vi.mock("../endpoint-probe.js", () => ({ probeEndpoint: vi.fn(), membersAtPeerPort: vi.fn() }));
 vi.mock("node:timers/promises", () => ({ setTimeout: async (ms) => vi.advanceTimersByTime(ms) }));
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -65,4 +65,14 @@ test.each([
 test("a reason against a preferred member that responds is read again", async () => {
   const views = [{ preference: { reasons: { 1: "it does not respond" } } }, { preference: { reasons: {} } }];
   expect((await reportedView(() => views.shift())).preference.reasons).toEqual({});
+});
+
+test("without a sign-in or a cluster report, the peer port says which members are learners", async () => {
+  const view = { id: "1", leader: "0", connected: ["3"], appliedIndex: 5 };
+  probeEndpoint.mockImplementation(async (endpoint) => ({ endpoint, view }));
+  membersAtPeerPort.mockResolvedValueOnce(
+    ["1", "2", "3"].map((id) => ({ id, name: id, peerUrls: [], clientUrls: [], isLearner: id === "3" })),
+  );
+  const { state } = await surveyCluster({ endpoints: ["m1"] }, () => {});
+  expect(state.members.map(({ isLearner }) => isLearner)).toEqual([false, false, true]);
 });
