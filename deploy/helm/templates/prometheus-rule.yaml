@@ -22,6 +22,18 @@ spec:
           for: 10m
           labels: { severity: warning }
           annotations: { summary: Fewer than {{ $size }} etcd members vote and follow a leader. }
+        - alert: etcdMemberMakesNoProgress
+          # It has proposals or is behind, and applies nothing. Or it applies entries, and commits none to its database.
+          expr: >-
+            (changes(etcd_server_proposals_applied_total{{ $of }}[2m]) == 0
+            and (etcd_server_proposals_pending{{ $of }} > 0
+            or etcd_server_proposals_applied_total{{ $of }} < on (namespace, job) group_left ()
+            max by (namespace, job) (etcd_server_proposals_committed_total{{ $of }} offset 1m)))
+            or (changes(etcd_disk_backend_commit_duration_seconds_count{{ $of }}[2m]) == 0
+            and changes(etcd_server_proposals_applied_total{{ $of }}[2m]) > 0)
+          for: 1m
+          labels: { severity: critical }
+          annotations: { summary: An etcd member runs but makes no progress. Run etcdctl doctor. }
         - alert: etcdFrequentLeaderChanges
           expr: max by (namespace, job) (increase(etcd_server_leader_changes_seen_total{{ $of }}[15m])) > 5
           for: 5m

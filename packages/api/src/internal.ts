@@ -39,6 +39,18 @@ export {
 } from "./diagnosis/findings.js";
 export { formatId, formatMoment } from "./diagnosis/format.js";
 export { excludes, formerLearners, isCutOff, peerUrlTaken, withoutFormerLearners } from "./diagnosis/histories.js";
+export { pairsIn, watchedIn } from "./diagnosis/progress.js";
+export { moveLeaderSteps } from "./diagnosis/progress-steps.js";
+export {
+  type LinkView,
+  type Position,
+  ProgressLog,
+  type ProgressView,
+  pauseMsMin,
+  progressPath,
+  type Strangers,
+  type Work,
+} from "./diagnosis/progress-view.js";
 export { admissionSteps, hasRemedy, leftoverAlarmSteps, remedyFor } from "./diagnosis/remedies.js";
 export { sentence } from "./diagnosis/sentences.js";
 export { shellWord } from "./diagnosis/shell.js";

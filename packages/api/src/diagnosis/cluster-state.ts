@@ -5,6 +5,7 @@
 
 import type { Build } from "../build.js";
 import { formatId } from "./format.js";
+import type { ProgressView } from "./progress-view.js";
 
 export interface ClusterMember {
   readonly id: string;
@@ -52,6 +53,8 @@ export interface MemberView {
   readonly preference?: PreferenceView | undefined;
   /** Absent unless it takes backups. */
   readonly backup?: BackupView | undefined;
+  /** Absent unless it has been watched. */
+  readonly progress?: ProgressView | undefined;
   /** The peers with which it has a working connection. */
   readonly connected: readonly string[];
   readonly alarms: readonly Alarm[];

@@ -2,13 +2,23 @@
 
 import { type BackupFinding, backupFindings } from "./backups.js";
 import { type ClusterState, type Figures, type ReportedMember, viewsIn } from "./cluster-state.js";
+import {
+  certificateFindings,
+  clockFindings,
+  type Disagreement,
+  divergedFindings,
+  strangerFindings,
+} from "./disagreements.js";
 import { formerLearners, withoutFormerLearners } from "./histories.js";
 import { heldCopyFindings, type IdentityFinding, joinMismatchFindings, twoClustersFindings } from "./identity.js";
+import { type ProgressFinding, progressFindings } from "./progress.js";
 import { highestCommit, isUp, leaderOf, witnessesOf } from "./topology.js";
 import { isWaiting } from "./waiting.js";
 
 export type Finding =
   | IdentityFinding
+  | ProgressFinding
+  | Disagreement
   /** `etcd console` reaches no member. */
   | { readonly kind: "noMember" }
   | { readonly kind: "noQuorum"; readonly up: number; readonly voters: number }
@@ -49,6 +59,8 @@ const severe = [
   "noLeader",
   "isolated",
   "disputed",
+  "diverged",
+  "noProgress",
   "corrupt",
   "noSpace",
 ] as const;
@@ -85,13 +97,20 @@ export function findingsIn(reported: ClusterState, status: QuotaUse | undefined)
     ({ kind, memberId }): Finding => ({ kind: kind === "CORRUPT" ? "corrupt" : "noSpace", memberId }),
   );
   const disputed = state.members.filter(({ probe }) => probe.view?.isDisputed === true);
+  const twoClusters = twoClustersFindings(state);
+  const progress = progressFindings(state);
   return [
-    ...twoClustersFindings(state),
+    ...twoClusters,
     ...leadershipFindings(state),
-    ...(disputed.length > 0 ? [{ kind: "disputed", members: disputed } as const] : []),
+    ...(disputed.length > 0 ? [{ kind: "disputed", members: disputed } as const] : divergedFindings(state)),
+    ...progress.filter(({ kind }) => isSevere(kind)),
     ...alarms,
+    ...(twoClusters.length > 0 ? [] : strangerFindings(state)),
     ...formerLearners(state).map((member): Finding => ({ kind: "notMember", member })),
     ...state.members.flatMap((member) => memberFindings(state, member)),
+    ...certificateFindings(state),
+    ...progress.filter(({ kind }) => !isSevere(kind)),
+    ...clockFindings(state),
     ...heldCopyFindings(state),
     ...joinMismatchFindings(state),
     ...resourceFindings(state, status),

@@ -6,6 +6,7 @@ import { damageAdvice, damageStateOf } from "./damage-advice.js";
 import { type Finding, quorumOf } from "./findings.js";
 import { formatId } from "./format.js";
 import { lacksJoin, leaderCandidate, leaderWithoutJoin } from "./identity.js";
+import { moveLeaderSteps, progressSteps } from "./progress-steps.js";
 import { quorumSteps } from "./recovery.js";
 import { shellWord } from "./shell.js";
 import { checks, curl, etcdctl, etcdctlFor, memberUrl, type RemedyContext, type Step, variable } from "./steps.js";
@@ -98,9 +99,9 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
     case "backupNotRestored":
       return [obstacleStep(finding.obstacle, words)];
     case "disconnected":
-      return [linkStep(words, finding), ...learnerMoveSteps(context, [finding.member, finding.peer])];
+      return linkSteps(context, finding);
     default:
-      return [];
+      return progressSteps(finding, context);
   }
 }
 
@@ -117,9 +118,17 @@ function corruptSteps(context: RemedyContext, memberId: string): readonly Step[]
   ];
 }
 
-function linkStep(words: DiagnosisWords, { member, peer }: Extract<Finding, { kind: "disconnected" }>): Step {
+function linkSteps(
+  context: RemedyContext,
+  { member, peer }: Extract<Finding, { kind: "disconnected" }>,
+): readonly Step[] {
   const [command = `curl --max-time 5 --url ${variable("PEER_URL")}/version`] = curl("curl", peer.peerUrls);
-  return { text: words.checkLink(nameOf(member)), commands: [command] };
+  return [
+    { text: context.words.checkLink(nameOf(member)), commands: [command] },
+    ...(member.isLearner || peer.isLearner
+      ? learnerMoveSteps(context, [member, peer])
+      : moveLeaderSteps(context, [member, peer])),
+  ];
 }
 
 function moveStep(context: RemedyContext, member: ReportedMember): Step {

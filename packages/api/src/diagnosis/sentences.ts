@@ -1,9 +1,11 @@
 /** A finding as a sentence. */
 
 import { groupsText } from "./backups.js";
-import { type ClusterState, nameAndUrlOf, nameOf } from "./cluster-state.js";
+import { type ClusterState, nameAndUrlOf, nameOf, type ReportedMember } from "./cluster-state.js";
+import type { Disagreement } from "./disagreements.js";
 import { type Finding, quorumOf } from "./findings.js";
 import { formatId, formatMoment } from "./format.js";
+import type { ProgressFinding } from "./progress.js";
 import { lastLeaderOf, nameOfId } from "./topology.js";
 import type { DiagnosisWords } from "./words.js";
 
@@ -70,6 +72,38 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
       return words.foundSlowDisk(formatMoment(finding.seconds));
     case "stalled":
       return words.foundStalled(formatMoment(finding.seconds));
+    default:
+      return watchSentence(finding, words);
+  }
+}
+
+function watchSentence(finding: ProgressFinding | Disagreement, words: DiagnosisWords): string {
+  const namesOf = (members: readonly ReportedMember[]): string => members.map(nameOf).join(", ");
+  if (finding.kind === "diverged") return words.foundDiverged(namesOf(finding.members), nameOf(finding.ahead));
+  const name = nameOf(finding.member);
+  switch (finding.kind) {
+    case "noProgress":
+      return words.foundNoProgress(name);
+    case "slowProgress":
+      return words.foundSlowProgress(name);
+    case "overdue":
+      return words.foundOverdue[finding.work](name, formatMoment(finding.seconds));
+    case "paused":
+      return words.foundPaused(name, `${Math.round(finding.share * 100)}%`);
+    case "slowLink":
+      return words.foundSlowLink(name, namesOf(finding.peers));
+    case "largeLost":
+      return words.foundLargeLost(name, namesOf(finding.peers));
+    case "calledByStrangers":
+      return words.foundStrangers(name, finding.callers, finding.requests);
+    case "certificateRefused":
+      return words.foundCertificateRefused(name, nameOf(finding.peer));
+    case "clockApart":
+      return (finding.seconds > 0 ? words.foundClockAhead : words.foundClockBehind)(
+        name,
+        nameOf(finding.peer),
+        Math.round(Math.abs(finding.seconds)),
+      );
   }
 }
 

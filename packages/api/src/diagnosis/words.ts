@@ -72,6 +72,41 @@ export const diagnosisWords = {
     `WAL fsync latency is ${time}. Every write waits for it; it should be below 10 ms.`,
   foundStalled: (time: string): string =>
     `This member stalled for ${time} in the last few minutes. Long stalls cause leader elections; give it more CPU time.`,
+  foundNoProgress: (leader: string): string =>
+    `Most voters have completed no linearizable read or no write for two election timeouts, although ${leader} leads.`,
+  foundSlowProgress: (leader: string): string =>
+    `Requests on most voters wait for over two election timeouts. The leader ${leader} is slow, or the cluster is overloaded.`,
+  foundPaused: (member: string, share: string): string =>
+    `${member} did not run or respond for ${share} of the time that it was watched, unlike the other members.`,
+  foundSlowLink: (member: string, peers: string): string =>
+    `Messages between ${member} and ${peers} are many times slower than between other members. The link probably loses packets or has little bandwidth.`,
+  foundLargeLost: (member: string, peers: string): string =>
+    `Small messages pass between ${member} and ${peers}, but large ones do not. The likely cause is a wrong MTU, or else heavy packet loss.`,
+  foundDiverged: (members: string, ahead: string): string =>
+    `The members' data differ: at the same log index, the revision is lower on ${members} than on ${ahead}. They were probably restored from different snapshots.`,
+  foundStrangers: (member: string, callers: number, requests: number): string =>
+    `${member} has refused ${requests} requests from ${callers === 1 ? "a member" : `${callers} members`} of another cluster, which takes it for one of its own. It may have started with an empty data directory, and founded a cluster by itself.`,
+  foundCertificateRefused: (member: string, peer: string): string =>
+    `TLS connections from ${member} to the peer port of ${peer} fail, probably because one refuses the other's certificate.`,
+  foundClockAhead: (member: string, peer: string, seconds: number): string =>
+    `The clock of ${member} is ${seconds} s ahead of that of ${peer}.`,
+  foundClockBehind: (member: string, peer: string, seconds: number): string =>
+    `The clock of ${member} is ${seconds} s behind that of ${peer}.`,
+  moveLeaderAway: (leader: string, member: string): string =>
+    `${leader} leads, so this affects the other members' clients. Make ${member} the leader. If that fails and all other voters run, stop ${leader} instead.`,
+  restoreOneVersion: (member: string): string =>
+    `Restore every voter from one of those files (docs/operations/snapshots.md), and add any replicas again. That of ${member} has the most writes.`,
+  foundOverdue: {
+    read: (member: string, time: string): string =>
+      `${member} has completed no linearizable read for ${time}, so its clients wait or fail.`,
+    proposal: (member: string, time: string): string =>
+      `Writes have waited on ${member} for ${time}, and it has applied nothing in that time.`,
+    log: (member: string, time: string): string =>
+      `A write to the WAL of ${member} has not ended for ${time}. Its disk probably hangs.`,
+    database: (member: string, time: string): string =>
+      `A write to the database of ${member} has not ended for ${time}. The disk of its data directory probably hangs.`,
+    expiry: (member: string, time: string): string => `The leader ${member} has not let leases expire for ${time}.`,
+  },
   restoreQuorum: (needed: number, members: string): string =>
     `Restart or reconnect at least ${needed} of: ${members}. Keep their data directories; the cluster then recovers by itself and loses nothing. To check them:`,
   restartIsUseless: (members: string): string =>
@@ -184,6 +219,21 @@ export const diagnosisWords = {
     rejoins:
       "It rejoins by itself under a new ID, and needs no restart, provided that it has the same --join and --initial-cluster-token as the others. If it goes on waiting, its log says what for.",
     checkProcess: "It may be frozen or overloaded, or not reachable from here. To check it:",
+    checkLeader: "Check the leader's network, disks and CPU. If the next leader does no better, reduce the load.",
+    checkMember: "Unless it is only catching up, check its log, its disks, its CPU and its link to the leader.",
+    checkDisk: "Check its disk and the kernel's log. It goes on by itself when the write ends.",
+    checkCpu: "Check its CPU limit, swapping, and what else runs on its host.",
+    checkBandwidth: "Check the packet loss, the bandwidth and the other traffic between the peer URLs.",
+    checkMtu: "Compare the MTU of the hosts with that of each tunnel and switch between their peer URLs.",
+    saveVersions: "Stop the clients, and save each version of the data:",
+    leaveOwnCluster:
+      "Run doctor on another machine of the cluster that you expect. If that lists this member as unreachable, stop this member and its clients, and keep its data directory, which has the writes since its start. Then replace it in that cluster (docs/operations/replace.md, or kubeadm.md).",
+    correctStrangers:
+      'If this cluster is meant to exist, correct the member list of the other one, or stop its members. The log has their addresses, under "refused a request of a peer".',
+    checkPeerCertificates:
+      'Look for "rejected connection" in the logs of both, which gives the reason (docs/incidents/connections.md).',
+    synchronizeClocks:
+      "Synchronize the clocks. Consensus does not depend on them, but certificates, signed tokens and the times of backups do.",
     startOrRemove: "Start it with --initial-cluster-state=existing. Or remove it:",
   },
 };

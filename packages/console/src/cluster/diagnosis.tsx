@@ -1,7 +1,16 @@
 /** The cluster's state in one line, then each problem with the steps that fix it. */
 
 import type { ClusterState } from "@etcd-ts/api/internal";
-import { type Finding, hasRemedy, isCurrent, isSevere, remedyFor, type Step, sentence } from "@etcd-ts/api/internal";
+import {
+  type Finding,
+  hasRemedy,
+  isCurrent,
+  isSevere,
+  remedyFor,
+  type Step,
+  sentence,
+  watchedIn,
+} from "@etcd-ts/api/internal";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useCell } from "../basics/cell.js";
@@ -21,7 +30,9 @@ export function conditionOf({ cluster, findings, error, isOutdated }: HealthStat
   if (error !== undefined) return { kind: "stale", tone: "bad" };
   if (cluster === undefined || isOutdated) return { kind: "checking", tone: "plain" };
   const [worst] = findings.filter(isCurrent);
-  if (worst === undefined) return { kind: "healthy", tone: "good" };
+  // The members begin to watch their work at the first poll.
+  const isNew = watchedIn(cluster).some(({ progress }) => !progress.hasRead && progress.watchedSeconds < 2);
+  if (worst === undefined) return isNew ? { kind: "checking", tone: "plain" } : { kind: "healthy", tone: "good" };
   return isSevere(worst.kind) ? { kind: worst.kind, tone: "bad" } : { kind: "degraded", tone: "past" };
 }
 

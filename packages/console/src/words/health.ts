@@ -16,6 +16,8 @@ export const healthWords = {
       noMember: "Unreachable",
       twoClusters: "Two clusters",
       disputed: "Data differ",
+      diverged: "Data differ",
+      noProgress: "No progress",
       noQuorum: "No quorum",
       noLeader: "No leader",
       isolated: "Isolated",
@@ -30,6 +32,8 @@ export const healthWords = {
       noMember: "无法连接",
       twoClusters: "存在两个集群",
       disputed: "数据不一致",
+      diverged: "数据不一致",
+      noProgress: "没有进展",
       noQuorum: "失去多数派",
       noLeader: "没有 leader",
       isolated: "已隔离",
@@ -46,6 +50,8 @@ export const healthWords = {
       noMember: "No member is reachable",
       twoClusters: "There are signs of two clusters",
       disputed: "The members' data differ",
+      diverged: "The members' data differ",
+      noProgress: "The cluster makes no progress",
       noQuorum: "The cluster has lost quorum",
       noLeader: "The cluster has no leader",
       isolated: "This member is cut off from the leader",
@@ -60,6 +66,8 @@ export const healthWords = {
       noMember: "无法连接任何成员",
       twoClusters: "有迹象表明存在两个集群",
       disputed: "各成员的数据不一致",
+      diverged: "各成员的数据不一致",
+      noProgress: "集群没有进展",
       noQuorum: "集群已失去多数派",
       noLeader: "集群没有 leader",
       isolated: "本成员与 leader 断开",
@@ -222,6 +230,66 @@ export const healthWords = {
     english.foundStalled,
     (time) => `最近几分钟内，本成员曾停顿 ${time}。停顿过久会触发重新选举，请为它分配更多 CPU 时间。`,
   ),
+  foundNoProgress: both(
+    english.foundNoProgress,
+    (leader) => `虽然 ${leader} 是 leader，但多数投票成员已有两个选举超时的时间没有完成线性一致读或写入。`,
+  ),
+  foundSlowProgress: both(
+    english.foundSlowProgress,
+    (leader) => `多数投票成员上的请求等待超过两个选举超时。leader ${leader} 很慢，或者集群已过载。`,
+  ),
+  foundPaused: both(
+    english.foundPaused,
+    (member, share) => `在观察期间，${member} 有 ${share} 的时间没有运行或没有响应，而其他成员并非如此。`,
+  ),
+  foundSlowLink: both(
+    english.foundSlowLink,
+    (member, peers) => `${member} 与 ${peers} 之间的消息比其他成员之间慢许多倍。该链路可能丢包或带宽不足。`,
+  ),
+  foundLargeLost: both(
+    english.foundLargeLost,
+    (member, peers) =>
+      `${member} 与 ${peers} 之间小消息可以通过，大消息却不能。原因很可能是 MTU 设置错误，其次是严重丢包。`,
+  ),
+  foundDiverged: both(
+    english.foundDiverged,
+    (members, ahead) =>
+      `各成员的数据不一致：在相同的日志索引处，${members} 的 revision 低于 ${ahead}。它们可能是从不同的快照恢复的。`,
+  ),
+  foundStrangers: both(
+    english.foundStrangers,
+    (member, callers, requests) =>
+      `${member} 已拒绝另一个集群的 ${callers} 个成员发来的 ${requests} 个请求，该集群把它当作自己的成员。它可能以空数据目录启动，并自行创建了一个集群。`,
+  ),
+  foundCertificateRefused: both(
+    english.foundCertificateRefused,
+    (member, peer) => `从 ${member} 到 ${peer} 的 peer 端口的 TLS 连接失败，很可能是一方拒绝了另一方的证书。`,
+  ),
+  foundClockAhead: both(
+    english.foundClockAhead,
+    (member, peer, seconds) => `${member} 的时钟比 ${peer} 快 ${seconds} 秒。`,
+  ),
+  foundClockBehind: both(
+    english.foundClockBehind,
+    (member, peer, seconds) => `${member} 的时钟比 ${peer} 慢 ${seconds} 秒。`,
+  ),
+  moveLeaderAway: both(
+    english.moveLeaderAway,
+    (leader, member) =>
+      `${leader} 是 leader，因此其他成员的客户端也受影响。请让 ${member} 成为 leader。如果失败，且其他投票成员都在运行，请改为停止 ${leader}。`,
+  ),
+  restoreOneVersion: both(
+    english.restoreOneVersion,
+    (member) =>
+      `用其中同一个文件恢复所有投票成员（docs/operations/snapshots.md），并重新添加副本。${member} 的文件包含的写入最多。`,
+  ),
+  foundOverdue: both(english.foundOverdue, {
+    read: (member, time) => `${member} 已有 ${time} 没有完成线性一致读，其客户端的请求会等待或失败。`,
+    proposal: (member, time) => `写入已在 ${member} 上等待 ${time}，其间它没有应用任何日志。`,
+    log: (member, time) => `${member} 的一次 WAL 写入已持续 ${time} 仍未结束，其磁盘可能已挂起。`,
+    database: (member, time) => `${member} 的一次数据库写入已持续 ${time} 仍未结束，其数据目录所在的磁盘可能已挂起。`,
+    expiry: (member, time) => `leader ${member} 已有 ${time} 没有让租约过期。`,
+  }),
 
   restoreQuorum: both(
     english.restoreQuorum,
@@ -381,6 +449,20 @@ export const healthWords = {
     rejoins:
       "只要它的 --join 和 --initial-cluster-token 与其他成员相同，它就会以新的 ID 自动重新加入，无需重启。如果一直在等待，其日志会说明原因。",
     checkProcess: "它可能已卡死、过载，或从这里无法访问。检查命令：",
+    checkLeader: "请检查 leader 的网络、磁盘和 CPU。如果下一任 leader 同样如此，请降低负载。",
+    checkMember: "除非它只是在追赶日志，否则请检查它的日志、磁盘、CPU 以及与 leader 的链路。",
+    checkDisk: "请检查其磁盘和内核日志。写入结束后它会自动继续。",
+    checkCpu: "请检查其 CPU 限额、交换分区的使用，以及主机上运行的其他程序。",
+    checkBandwidth: "请检查 peer URL 之间的丢包、带宽和其他流量。",
+    checkMtu: "请比较主机的 MTU 与其 peer URL 之间各隧道和交换机的 MTU。",
+    saveVersions: "请停止客户端，并保存每个版本的数据：",
+    leaveOwnCluster:
+      "请在预期集群的另一台机器上运行 doctor。如果它显示本成员不可达，请停止本成员及其客户端，并保留其数据目录，其中有它启动以来的写入。然后在该集群中替换它（docs/operations/replace.md 或 kubeadm.md）。",
+    correctStrangers:
+      '如果本集群本应存在，请修正另一个集群的成员列表，或停止其成员。它们的地址见日志中的 "refused a request of a peer"。',
+    checkPeerCertificates:
+      '请在双方的日志中查找 "rejected connection"，其中有具体原因（docs/incidents/connections.md）。',
+    synchronizeClocks: "请同步时钟。共识不依赖时钟，但证书、签名令牌和备份的时间依赖它。",
     startOrRemove: "请用 --initial-cluster-state=existing 启动它，或将其移除：",
   }),
   addCertificates: both(

@@ -13,9 +13,9 @@ export const doctorCommand: Command = {
   short: "Checks a cluster, with or without a quorum, and says what to do",
   long: `Checks a cluster, with or without a quorum, and says what to do.
 
-It asks the endpoints and every member that they name, and changes nothing. It checks quorum, members, alarms, disk
-latency, quota, compaction, backups, versions and certificates. The exit code is 0 for a healthy cluster, 1 for
-warnings, and 2 for a critical problem or when no member responds.`,
+It asks the endpoints and every member that they name, and changes nothing. It watches them work for under three
+seconds, and checks quorum, members, links, alarms, disk latency, quota, compaction, backups, versions and certificates.
+The exit code is 0 for a healthy cluster, 1 for warnings, and 2 for a critical problem or when no member responds.`,
   examples: "  etcdctl doctor --endpoints=10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379",
   group: groups.maintenance,
   run: async (context) => {

@@ -33,6 +33,16 @@ const checkNames: Partial<Record<Finding["kind"], string>> = {
   joinMismatch: "join",
   noQuorum: "quorum",
   noLeader: "quorum",
+  calledByStrangers: "identity",
+  diverged: "data",
+  noProgress: "progress",
+  slowProgress: "progress",
+  overdue: "progress",
+  paused: "progress",
+  slowLink: "links",
+  largeLost: "links",
+  certificateRefused: "links",
+  clockApart: "clocks",
   corrupt: "alarms",
   noSpace: "alarms",
   notMember: "replicas",
@@ -91,6 +101,7 @@ function errorOf(finding: Finding): string | undefined {
 function isCritical(finding: Finding, { state }: Survey): boolean {
   const { kind } = finding;
   if (kind === "quarantined") return state.members.every((other) => other === finding.member || other.isLearner);
+  if (kind === "calledByStrangers") return finding.isFounder;
   if (kind === "backupsDiffer") return finding.affectsLeader;
   if (kind === "backupNotRestored" || kind === "notMember") return true;
   return (isSevere(kind) && kind !== "isolated") || kind === "backupLagging" || kind === "backupMissing";

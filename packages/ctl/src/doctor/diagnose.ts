@@ -10,11 +10,17 @@ import { checkIdentity } from "./identity.js";
 import { gauge } from "./metric-values.js";
 import type { Diagnosis } from "./output.js";
 import { checkPreferredLeader } from "./preferred-leader.js";
+import { checkProgress } from "./progress.js";
 import { checkReplicas } from "./replicas.js";
 import { type Survey, surveyCluster } from "./survey.js";
+import { watchCluster } from "./watch.js";
 
 export async function diagnose(invocation: Context, connected: Connected): Promise<Diagnosis> {
-  const survey = await surveyCluster(connected, (line) => invocation.io.error(line));
+  const surveyed = await surveyCluster(connected, (line) => invocation.io.error(line));
+  const certificates = await readCertificates(surveyed, connected);
+  // The metrics are those of the survey, so ages are counted from here.
+  const nowMs = Date.now();
+  const survey = await watchCluster(surveyed, connected);
   const { state, probes } = survey;
   const measured = state.members.flatMap((member): Measured[] => {
     const probe = probes.get(member.id);
@@ -30,14 +36,13 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
     tools: toolsOf(invocation, survey, { isAuthEnabled }),
     commandLineOf: ({ id }) => commandLineIn(probes.get(id)?.arguments),
   };
-  const certificates = await readCertificates(survey, connected);
-  const nowMs = Date.now();
   const availability = checkAvailability(survey, context);
   const condition =
     viewsIn(state).length === 0 ? [] : [...checkMetrics(measured, context, nowMs), ...checkVersions(state.members)];
   const results = [
     ...checkIdentity(survey),
     ...availability,
+    ...checkProgress(state, availability),
     // The cluster report says more about a failing backup than the metrics do.
     ...condition.filter(({ check }) => !availability.some((each) => each.check === check)),
     ...checkPreferredLeader(context),

@@ -40,7 +40,16 @@ export function diagnosisText({ status, state, results }: Diagnosis): string {
       ...commands.map((command) => `                ${command}`),
     ]),
   ]);
-  return `${rows.length === 0 ? "" : `${table(heads, rows)}\n`}${lines.map(printable).join("\n")}\n\n${verdicts[status]}\n`;
+  return `${rows.length === 0 ? "" : `${table(heads, rows)}\n`}${lines.map(printable).join("\n")}\n\n${verdictOf(status, results)}\n`;
+}
+
+/** A cluster is called healthy only if it was seen to work. */
+function verdictOf(status: Diagnosis["status"], results: readonly CheckResult[]): string {
+  const unknown = [...new Set(results.filter(({ severity }) => severity === "unknown").map(({ check }) => check))];
+  if (unknown.length === 0) return verdicts[status];
+  const isUnseen = status === "healthy" && unknown.includes("progress");
+  const verdict = isUnseen ? "No problem was found, but the cluster was not seen to work." : verdicts[status];
+  return `${verdict} Not checked: ${unknown.join(", ")}.`;
 }
 
 export function diagnosisJson({ status, state, results }: Diagnosis): string {

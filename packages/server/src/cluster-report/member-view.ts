@@ -41,6 +41,7 @@ export function trackMemberView(member: Member): () => MemberView {
       preference: member.preferredLeader.view,
       backup: backupView(member),
       autoMembership: member.autoMembership?.(),
+      progress: member.progress?.(),
       connected: peers.filter(({ id }) => isActive(id)).map(({ id }) => String(id)),
       alarms: member.alarms.get(AlarmType.NONE).map(({ memberId, alarm }) => ({
         memberId: String(memberId),

@@ -12,6 +12,7 @@ import {
   serverLimits,
   type TlsSource,
 } from "@etcd-ts/grpc";
+import { ProgressWatch } from "../cluster-report/progress-watch.js";
 import { clusterSurvey } from "../cluster-report/survey.js";
 import type { MemberConfig, TracingConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
@@ -84,6 +85,7 @@ export class ClientPorts {
   readonly #ports: MemberPorts;
   readonly #tls: TlsSource | undefined;
   readonly #quotas: Quotas;
+  readonly #progress: ProgressWatch;
   readonly #gate: QuarantineGate;
   /** Loaded only when tracing is on; undefined when that has failed. */
   #spans: Promise<SpanExporter | undefined> | undefined;
@@ -98,6 +100,8 @@ export class ClientPorts {
     const audit = auditLines && this.#auditLog(member, auditLines);
     this.#quotas = new Quotas(member);
     this.#gate = new QuarantineGate(member);
+    this.#progress = new ProgressWatch(member, env.network);
+    member.progress = () => this.#progress.view({ isFresh: false });
     const services = memberServices(member, this.#health, {
       maxTxnOps: config.maxTxnOps,
       maxRequestBytes: config.maxRequestBytes,
@@ -131,7 +135,7 @@ export class ClientPorts {
       config.clientTls.clientCertAuth && config.enableGrpcGateway && member.auth.isEnabled;
     this.#server = clientServer(env, config, pressure, {
       services,
-      parts: { ...parts, refusesCommonName },
+      parts: { ...parts, refusesCommonName, progress: (options) => this.#progress.view(options) },
       lastHour: () => JSON.stringify(member.lastHour.report(env.clock.now())),
       times: (revisions) => JSON.stringify(revisionTimes(member.journal, revisions, env.clock.wallTime())),
       cluster: clusterSurvey(member, env.network),
@@ -185,6 +189,7 @@ export class ClientPorts {
   async close(graceMs: number): Promise<void> {
     this.#health.setServing(false);
     this.#gate.stop();
+    this.#progress.stop();
     await Promise.all([this.#server.close(graceMs), this.#metricsServer.close(0)]);
     this.#quotas.stop();
     await (await this.#spans)?.close();
@@ -241,7 +246,7 @@ export class ClientPorts {
 
 interface ClientServerParts {
   readonly services: ServiceTable;
-  readonly parts: HandlerParts & Pick<AccessOptions, "refusesCommonName">;
+  readonly parts: HandlerParts & Pick<AccessOptions, "refusesCommonName"> & Pick<ClientHandlerParts, "progress">;
   /** Returns the figures of the last hour as JSON, for the console. */
   readonly lastHour: () => string;
   readonly times: (revisions: readonly number[]) => string;

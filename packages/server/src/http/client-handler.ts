@@ -1,5 +1,6 @@
 /** The HTTP handlers of client listeners and metrics listeners. */
 
+import { type ProgressView, progressPath } from "@etcd-ts/api/internal";
 import type { HttpHandler } from "@etcd-ts/grpc";
 import { shownCommandLine } from "../config/shown-values.js";
 import type { Logger } from "../env.js";
@@ -71,16 +72,25 @@ export interface ClientHandlerParts extends HandlerParts {
   readonly gateway: MemberHandler | undefined;
   /** It is undefined with `--enable-console=false`. */
   readonly console: MemberHandler | undefined;
+  /** @internal What the member has seen of its own work. */
+  readonly progress?: (options: { readonly isFresh: boolean }) => ProgressView;
 }
 
 /** Creates the handler for `--listen-client-urls` or `--listen-client-http-urls`. */
 export function createClientHandler(parts: ClientHandlerParts): HttpHandler {
-  const { probe, access, process, gateway, console } = parts;
+  const { probe, access, process, gateway, console, progress } = parts;
   const routes = new Map<string, MemberHandler>([
     ...metricsRoutes(parts),
     ["/version", respondToGet(() => json("application/json", versionBody(probe)))],
     ["/debug/vars", respondWith(() => json("application/json; charset=utf-8", debugVars(process, probe.raftStatus())))],
   ]);
+  if (progress !== undefined) {
+    const body = (isFresh: boolean): string => JSON.stringify(progress({ isFresh }));
+    routes.set(
+      progressPath,
+      respondToGet(({ query }) => json("application/json", body(query.has("fresh")))),
+    );
+  }
   if (gateway !== undefined) routes.set("/v3/", gateway);
   if (console !== undefined) routes.set("/console/", console);
   return guarding(withAccess(createRouter(routes), access), parts.logger);

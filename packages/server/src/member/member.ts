@@ -6,7 +6,7 @@
  */
 
 import { type InternalField, limits, type Reason } from "@etcd-ts/api";
-import type { AutoMembershipView } from "@etcd-ts/api/internal";
+import type { AutoMembershipView, ProgressView } from "@etcd-ts/api/internal";
 import type { ServerCall } from "@etcd-ts/grpc";
 import type { ConfChange, Message, Status } from "@etcd-ts/raft";
 import {
@@ -100,6 +100,8 @@ export class Member {
   onMembershipChanged: (() => void) | undefined;
   /** It is set when the member runs with `--join`. */
   autoMembership?: () => AutoMembershipView;
+  /** @internal It is set once the member has client ports. */
+  progress?: () => ProgressView;
   readonly scheduler: Scheduler;
   /** @deprecated Use `scheduler`. */
   readonly share: TurnShare;
@@ -190,6 +192,7 @@ export class Member {
 
   /** Votes, applies and serves from now on. */
   start(): void {
+    this.metrics.strangers.startedMs = this.clock.now();
     this.#runtime.start();
   }
 
@@ -310,6 +313,11 @@ export class Member {
   /** Reads of the whole database that are under way. */
   get openReads(): number {
     return this.#database.database.openReads;
+  }
+
+  /** @internal Whether a write to the WAL is under way. */
+  get isWritingLog(): boolean {
+    return this.#parts.wal.isFlushing;
   }
 
   /** Proposals that wait for their result. */

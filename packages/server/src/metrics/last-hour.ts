@@ -4,6 +4,7 @@
  * show to everyone.
  */
 
+import { pauseMsMin } from "@etcd-ts/api/internal";
 import type { Histogram } from "./histogram.js";
 import type { GrpcMethodMetrics, MemberMetrics, PeerMetrics } from "./member-metrics.js";
 
@@ -78,6 +79,7 @@ export class LastHour {
   #tickedAt: number | undefined;
   #sampledAt: number | undefined;
   #longestDelayMs = 0;
+  #pausesEndedMs: readonly number[] = [];
 
   constructor(parts: LastHourParts) {
     const { metrics } = parts;
@@ -96,6 +98,7 @@ export class LastHour {
     const lateMs = nowMs - (this.#tickedAt ?? nowMs) - this.#parts.tickMs;
     this.#tickedAt = nowMs;
     this.#longestDelayMs = Math.max(this.#longestDelayMs, lateMs);
+    if (lateMs >= pauseMsMin) this.#pausesEndedMs = [...this.#pausesEndedMs.slice(-1), nowMs];
     this.#parts.metrics.loopDelaySeconds.observe(Math.max(0, lateMs) / 1000);
     this.#sampledAt ??= nowMs;
     if (nowMs - this.#sampledAt < intervalMs) return;
@@ -103,6 +106,11 @@ export class LastHour {
     if (this.#samples.length > samplesMax) this.#samples.shift();
     this.#sampledAt = nowMs;
     this.#longestDelayMs = 0;
+  }
+
+  /** @internal How many long pauses of the process have ended in the time of one sample. It counts up to two. */
+  recentPauses(nowMs: number): number {
+    return this.#pausesEndedMs.filter((endedMs) => nowMs - endedMs <= intervalMs).length;
   }
 
   report(nowMs: number): LastHourReport {

@@ -11,6 +11,7 @@ import type { BackupView } from "@etcd-ts/api/internal";
 import { exponentialBounds, Histogram } from "./histogram.js";
 import { LabelledHistograms, LabelledNumbers } from "./labelled.js";
 import { QueueMetrics } from "./queue-metrics.js";
+import { StrangerCounts } from "./stranger-counts.js";
 
 /** Counts of one gRPC method. */
 export interface GrpcMethodMetrics {
@@ -86,6 +87,9 @@ export class MemberMetrics {
   runtimeVersion = "";
   /** 1 when on: `with(name, stage)`. */
   readonly featureEnabled: LabelledNumbers = new LabelledNumbers();
+
+  /** @internal For doctor and the console. It is no series, because anybody can choose its ids. */
+  readonly strangers: StrangerCounts = new StrangerCounts();
 
   /** `with(quota, resource)`, and for violations `with(quota, mode)`. */
   quotas: Readonly<Record<"used" | "limits" | "violations", LabelledNumbers>> = {

@@ -9,7 +9,7 @@
 
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { ServedRequest } from "../env.js";
-import { createPeerMetrics, type PeerMetrics } from "../metrics/member-metrics.js";
+import { createPeerMetrics, type MemberMetrics, type PeerMetrics } from "../metrics/member-metrics.js";
 import { serverVersion } from "../version.js";
 import { readBody } from "./body.js";
 import { batchesHeader, hexId, incompatibility, parseHexId, priorityHeaders, retriesHeader } from "./identity.js";
@@ -18,7 +18,7 @@ import { Peer, type PeerEnvironment, type StreamKind } from "./peer.js";
 import { PeerStatus } from "./peer-status.js";
 import { Pipeline } from "./pipeline.js";
 import { refusesConnections } from "./port-probe.js";
-import { probeResponse } from "./prober.js";
+import { paddedProbePath, probePaddingBytes, probeResponse } from "./prober.js";
 import { decodeRaftMessage } from "./raft-message.js";
 import { UrlPicker } from "./url-picker.js";
 
@@ -26,6 +26,7 @@ import { UrlPicker } from "./url-picker.js";
 const pipelineBodyBytesMax = 512 * 1024 * 1024;
 
 export interface TransportOptions extends PeerEnvironment {
+  readonly metrics: PeerEnvironment["metrics"] & Pick<MemberMetrics, "strangers">;
   /** How long a peer may take nothing of what is written to it; see `--raft-write-timeout`. */
   readonly writeTimeoutMs: number;
   /** Sends a snapshot message together with the database; see the snapshot sender. */
@@ -172,11 +173,27 @@ export class RaftTransport {
     if (path === "/raft/probing") {
       const { clock, appliedIndex } = this.#options;
       request.respond(200, { "content-type": "application/json" }, probeResponse(clock.wallTime(), appliedIndex()));
-    } else if (path === "/raft") this.#handlePipeline(request);
+    } else if (path === paddedProbePath) this.#handlePaddedProbe(request);
+    else if (path === "/raft") this.#handlePipeline(request);
     else if (path === "/raft/snapshot") this.#handleSnapshot(request);
     else if (path.startsWith("/raft/stream/")) this.#handleStream(request, path);
     else return false;
     return true;
+  }
+
+  #handlePaddedProbe(request: ServedRequest): void {
+    const { clock, readTimeoutMs } = this.#options;
+    readBody(request, { clock, silenceMsMax: readTimeoutMs, bytesMax: probePaddingBytes }).then(
+      () => request.respond(204, {}, ""),
+      () => request.respond(400, { connection: "close" }, "error reading body\n"),
+    );
+  }
+
+  #countStranger({ headers }: ServedRequest): void {
+    const [memberId, clusterId] = [parseHexId(headers["x-server-from"]), parseHexId(headers["x-etcd-cluster-id"])];
+    const { metrics, clock } = this.#options;
+    if (memberId !== undefined && clusterId !== undefined)
+      metrics.strangers.refused({ memberId, clusterId }, clock.now());
   }
 
   #refuse(request: ServedRequest, status: number, text: string, more: Readonly<Record<string, string>> = {}): void {
@@ -208,6 +225,7 @@ export class RaftTransport {
       return false;
     }
     const fault = incompatibility(request.headers, this.#options.local);
+    if (fault === "cluster ID mismatch") this.#countStranger(request);
     if (fault !== undefined) this.#refuse(request, 412, fault);
     return fault === undefined;
   }
@@ -264,6 +282,7 @@ export class RaftTransport {
     const peer = this.#peers.get(id);
     if (peer === undefined) {
       this.#addRemoteFrom(request);
+      this.#countStranger(request);
       return this.#refuse(request, 404, "error sender not found");
     }
     if (parseHexId(request.headers["x-raft-to"]) !== this.#options.local.memberId) {

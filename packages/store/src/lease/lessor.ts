@@ -116,6 +116,7 @@ export class Lessor {
   #expiries = new DeadlineHeap<Lease>();
   #checkpointTimers = new DeadlineHeap<CheckpointTimer>();
   readonly #waiters = new Map<bigint, Set<(settled: Settled) => void>>();
+  #lastTaken: bigint | undefined;
 
   constructor(backend: Backend, options: LessorOptions) {
     this.#backend = backend;
@@ -384,7 +385,13 @@ export class Lessor {
       this.#expiries.set(lease, nowMs + this.#expiredRetryMs);
       expired.push(lease.id);
     }
+    this.#lastTaken = expired.at(-1) ?? this.#lastTaken;
     return expired;
+  }
+
+  /** @internal Whether the lease that `takeExpired` handed out last still awaits its revoke. */
+  hasExpired(nowMs: number): boolean {
+    return this.#lastTaken !== undefined && this.isExpired(this.#lastTaken, nowMs);
   }
 
   /**

@@ -103,6 +103,7 @@ export class BufferedBackend implements Backend {
   #durableIndex: number;
   #writersAwaitIndex = 0;
   #commitDue = false;
+  #commitBeganMs = 0;
   #timer: Timer | undefined;
   #size: DatabaseSize;
   #failure: Error | undefined;
@@ -169,6 +170,11 @@ export class BufferedBackend implements Backend {
   async #pinNow(): Promise<PinnedDatabase> {
     if (this.#failure !== undefined) throw this.#failure;
     return this.#database.pin();
+  }
+
+  /** @internal When the commit under way began; undefined while there is none. */
+  get commitBeganMs(): number | undefined {
+    return this.#isCommitting ? this.#commitBeganMs : undefined;
   }
 
   /** Whether writers should wait: a whole batch has gathered behind the commit under way. */
@@ -478,10 +484,10 @@ export class BufferedBackend implements Backend {
   }
 
   #track(commit: Promise<Committed>, index: number): void {
-    const beganMs = this.#clock.now();
+    this.#commitBeganMs = this.#clock.now();
     this.#isCommitting = true;
     this.#commit = commit.then(
-      (size) => this.#committed(index, size, this.#clock.now() - beganMs),
+      (size) => this.#committed(index, size, this.#clock.now() - this.#commitBeganMs),
       (error: unknown) => this.#failed(error instanceof Error ? error : new Error(String(error))),
     );
   }

@@ -153,6 +153,11 @@ export class Wal {
     options.segment.startFilling(options.segmentSizeBytes);
   }
 
+  /** @internal Whether a write is under way. */
+  get isFlushing(): boolean {
+    return this.#flush !== undefined;
+  }
+
   /** Whether there is a log in the directory. */
   static async exists(disk: Disk, directory: string): Promise<boolean> {
     return (await listSegments(disk, directory)).length > 0;

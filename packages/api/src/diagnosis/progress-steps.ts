@@ -1,0 +1,66 @@
+/** What to do about a member that runs but does not work well, and about members that disagree. */
+
+import { nameOf, type ReportedMember } from "./cluster-state.js";
+import type { Finding } from "./findings.js";
+import { formatId } from "./format.js";
+import { progressFindings } from "./progress.js";
+import { etcdctl, etcdctlFor, type RemedyContext, type Step } from "./steps.js";
+import { leaderOf } from "./topology.js";
+
+/** Findings of other kinds get no steps. */
+export function progressSteps(finding: Finding, context: RemedyContext): readonly Step[] {
+  const { words } = context;
+  const advise = (text: string): Step => ({ text, commands: [] });
+  switch (finding.kind) {
+    case "noProgress":
+    case "slowProgress":
+      return [...moveLeaderSteps(context, [finding.member]), advise(words.steps.checkLeader)];
+    case "overdue": {
+      const isOfDisk = finding.work === "log" || finding.work === "database";
+      const text = isOfDisk ? words.steps.checkDisk : words.steps.checkMember;
+      return [...moveLeaderSteps(context, [finding.member]), advise(text)];
+    }
+    case "paused":
+      return [...moveLeaderSteps(context, [finding.member]), advise(words.steps.checkCpu)];
+    case "slowLink":
+    case "largeLost": {
+      const suspects = finding.peers.length > 1 ? [finding.member] : [finding.member, ...finding.peers];
+      const text = finding.kind === "slowLink" ? words.steps.checkBandwidth : words.steps.checkMtu;
+      return [...moveLeaderSteps(context, suspects), advise(text)];
+    }
+    case "diverged":
+      return [
+        { text: words.steps.saveVersions, commands: snapshotCommands(context, [finding.ahead, ...finding.members]) },
+        advise(words.restoreOneVersion(nameOf(finding.ahead))),
+      ];
+    case "calledByStrangers":
+      return [words.steps.leaveOwnCluster, words.steps.correctStrangers].map(advise);
+    case "certificateRefused":
+      return [advise(words.steps.checkPeerCertificates)];
+    case "clockApart":
+      return [advise(words.steps.synchronizeClocks)];
+    default:
+      return [];
+  }
+}
+
+/** Nothing unless one of `suspects` leads, and another voter is connected to all that respond and has no known fault. */
+export function moveLeaderSteps(context: RemedyContext, suspects: readonly ReportedMember[]): readonly Step[] {
+  const { state, words } = context;
+  const leader = suspects.find(({ id, probe }) => id === leaderOf(state) && probe.view?.progress?.isLeader !== false);
+  if (leader === undefined) return [];
+  const faulty = [...suspects, ...progressFindings(state).map(({ member }) => member)];
+  const voters = state.members.filter(({ isLearner, probe }) => !isLearner && probe.kind === "responded");
+  const next = voters.find((voter) => {
+    const { view } = voter.probe;
+    if (view === undefined || view.isQuarantined || faulty.includes(voter)) return false;
+    return voters.every(({ id }) => id === voter.id || view.connected.includes(id));
+  });
+  if (next === undefined) return [];
+  const commands = [etcdctl(context, `move-leader ${formatId(next.id)}`)];
+  return [{ text: words.moveLeaderAway(nameOf(leader), nameOf(next)), commands }];
+}
+
+function snapshotCommands(context: RemedyContext, members: readonly ReportedMember[]): readonly string[] {
+  return members.map((member) => etcdctlFor(context, [member], `snapshot save ${formatId(member.id)}.db`));
+}

@@ -1,0 +1,60 @@
+import { findingsIn } from "@etcd-ts/api/internal";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { getResponse } from "../../member-http.js";
+import { diagnosisText } from "../output.js";
+import { checkProgress } from "../progress.js";
+import { watchCluster } from "../watch.js";
+
+vi.mock("../../member-http.js", () => ({ getResponse: vi.fn(), getText: vi.fn() }));
+vi.mock("node:timers/promises", () => ({ setTimeout: (ms) => new Promise((resolve) => setTimeout(resolve, ms)) }));
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+const ids = ["1", "2", "3"];
+
+/** Watches three members of Go etcd. `behaviour` gets a member's id, the path and the time, and may change the response. */
+async function watched(behaviour) {
+  const beganMs = performance.now();
+  getResponse.mockImplementation(async ({ hostname, pathname }, { timeoutMs }) => {
+    const usual = { ms: 5, status: pathname === "/debug/progress" ? 404 : 200, pending: 0, applied: 9, revision: 5 };
+    const { ms, status, pending, applied, revision } = {
+      ...usual,
+      ...behaviour(hostname.slice(1), pathname, performance.now() - beganMs),
+    };
+    await new Promise((resolve) => setTimeout(resolve, Math.min(ms, timeoutMs)));
+    if (ms > timeoutMs) throw new Error("timed out");
+    const proposals = Object.entries({ pending, applied_total: applied, committed_total: applied });
+    const lines = proposals.map(([name, value]) => `etcd_server_proposals_${name} ${value}`);
+    return { status, text: [...lines, `etcd_debugging_mvcc_current_revision ${revision}`].join("\n") };
+  });
+  const members = ids.map((id) => {
+    const view = { id, leader: "1", term: 2, connected: ids, committedIndex: 9, appliedIndex: 9 };
+    return { id, name: `m${id}`, peerUrls: [], clientUrls: [], probe: { kind: "responded", view } };
+  });
+  const probes = new Map(ids.map((id) => [id, { endpoint: `http://m${id}`, metrics: "" }]));
+  const watching = watchCluster({ state: { members, alarms: [] }, probes, given: [], discovered: [] }, {});
+  await vi.runAllTimersAsync();
+  expect(performance.now() - beganMs).toBeLessThan(3000);
+  return (await watching).state;
+}
+
+test.each([
+  ["works", () => ({}), []],
+  ["is far from doctor", (id) => ({ ms: id === "2" ? 600 : 5 }), []],
+  ["is busy", (_id, _path, ms) => ({ pending: 50, applied: 9 + ms, revision: 5 + ms }), []],
+  ["commits nothing", () => ({ pending: 3 }), ["noProgress m1"]],
+  ["has a member that cannot read", (id, path) => id === "2" && /read/.test(path) && { ms: 7000 }, ["overdue m2"]],
+  ["has a member that is stopped 70% of the time", (id, _, ms) => id === "3" && ms % 1000 < 700 && { ms: 700 - (ms % 1000) }, ["paused m3"]],
+  ["was restored from two snapshots", (id) => ({ revision: id === "1" ? 8 : 5 }), ["diverged m1"]],
+])("a cluster of Go etcd that %s", async (_, behaviour, expected) => {
+  const findings = findingsIn(await watched(behaviour), undefined);
+  expect(findings.map(({ kind, member, ahead }) => `${kind} ${(member ?? ahead).name}`)).toEqual(expected);
+});
+
+test.each([
+  [200, "The cluster is healthy. Not checked: stalls, links."],
+  [404, "No problem was found, but the cluster was not seen to work. Not checked: progress, stalls, links."],
+])("the verdict when the check of reads has status %i", async (status, verdict) => {
+  const state = await watched((_, path) => /read/.test(path) && { status });
+  expect(diagnosisText({ status: "healthy", state, results: checkProgress(state, []) })).toContain(`\n${verdict}\n`);
+});

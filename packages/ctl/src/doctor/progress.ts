@@ -1,0 +1,53 @@
+/** Says what the watch has confirmed and what it could not check. What it has found wrong is among the findings. */
+
+import { type ClusterState, leaderOf, nameOf, pairsIn, type ProgressView, type ReportedMember, watchedIn } from "@etcd-ts/api/internal";
+import { type CheckResult, result } from "./result.js";
+
+/** `found` has the results so far. A check that has a finding gets no further result. */
+export function checkProgress(state: ClusterState, found: readonly CheckResult[]): readonly CheckResult[] {
+  if (leaderOf(state) === undefined) return [];
+  return [...describeWork(state), ...describeStorage(state), ...describeLinks(state)].filter(
+    ({ check }) => !found.some((each) => each.check === check),
+  );
+}
+
+function describeWork(state: ClusterState): readonly CheckResult[] {
+  const served = watchedIn(state).flatMap(({ member, progress }) => (hasWorked(progress) ? member : []));
+  const unseen = state.members.filter((member) => {
+    const { kind, view } = member.probe;
+    const isExempt = view?.replica !== undefined || view?.isQuarantined === true || view?.leader === "0";
+    return kind === "responded" && !isExempt && !served.includes(member);
+  });
+  if (unseen.length > 0) {
+    const why = "The check needs HTTP at the client URL, and may need another try on a busy member";
+    return [result("progress", "unknown", `Reads or pending writes were not seen to end on ${namesOf(unseen)}. ${why}.`)];
+  }
+  if (served.length === 0) return [];
+  return [result("progress", "ok", `Linearizable reads succeed on ${namesOf(served)}, and no proposal is overdue.`)];
+}
+
+/** Work that has waited for most of the watch may not be overdue yet, but it was not seen to end. */
+function hasWorked({ hasRead, watchedSeconds, waitSeconds: { proposal = 0, log = 0 } }: ProgressView): boolean {
+  return hasRead && Math.max(proposal, log) <= watchedSeconds * 0.75;
+}
+
+function describeStorage(state: ClusterState): readonly CheckResult[] {
+  const silent = watchedIn(state).flatMap(({ member, progress }) => (progress.electionSeconds ? [] : member));
+  const message = `Go etcd and releases before 1.4 do not report a disk that hangs or a lease that is overdue: ${namesOf(silent)}.`;
+  return silent.length === 0 ? [] : [result("stalls", "unknown", message)];
+}
+
+function describeLinks(state: ClusterState): readonly CheckResult[] {
+  const pairs = pairsIn(state);
+  if (pairs.length === 0) return [];
+  const open = pairs.filter(({ large }) => large !== "quick").map(({ ends }) => ends.map(nameOf).join(" and "));
+  if (open.length > 0) {
+    const why = "The test needs etcd-ts 1.4 or later at one end, and says nothing if all links are slow or the members are too busy";
+    return [result("links", "unknown", `Large messages were not seen to pass promptly between ${open.join(", ")}. ${why}.`)];
+  }
+  return [result("links", "ok", "Large messages pass between the voters that are connected.")];
+}
+
+function namesOf(members: readonly ReportedMember[]): string {
+  return members.map(nameOf).join(", ");
+}
