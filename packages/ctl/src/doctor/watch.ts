@@ -28,9 +28,12 @@ import type { Survey } from "./survey.js";
 const watchMs = 2400;
 /** No response is awaited after this time. */
 const endMs = 2800;
-const pollMs = 200;
-/** The metrics cost the member more. */
-const scrapeMs = 600;
+const pollMs = 600;
+/** From outside, a pause is seen only by a request that falls into it. */
+const pausePollMs = 200;
+/** A scrape takes a member of etcd-ts tens of milliseconds of CPU time. */
+const scrapeMs = 1200;
+const requestsMin = 4;
 
 /** The requests to one member. Times are counted from the beginning of the watch. */
 interface Session {
@@ -54,7 +57,7 @@ export async function watchCluster(survey: Survey, connected: Connected): Promis
     const probe = probes.get(id);
     const session = sessionOf(probe);
     if (session !== undefined) {
-      return probe?.isPeerPort ? poll(session, "/members/view", (view: MemberView) => view.progress) : watchMember(session);
+      return probe?.isPeerPort ? poll(session, "/members/view", (view: MemberView) => view.progress) : watchMember(session, probe?.metrics ?? "");
     }
     const base = relay && httpUrlOf(relay.endpoint, connected);
     const pick = ({ members }: ClusterReport): ProgressView | undefined =>
@@ -93,7 +96,7 @@ async function poll<Value>(
   pick: (value: Value) => ProgressView | undefined,
 ): Promise<ProgressView | undefined> {
   let progress: ProgressView | undefined;
-  await repeat(session, scrapeMs, async () => {
+  await repeat(session, pollMs, async () => {
     const value = jsonIn<Value>(await session.get(path));
     progress = (value && pick(value)) || progress;
     return true;
@@ -101,68 +104,99 @@ async function poll<Value>(
   return progress;
 }
 
-async function watchMember(session: Session): Promise<ProgressView | undefined> {
-  const log = new ProgressLog(0);
-  const latencies: number[] = [];
+/** `metrics` are those of the survey. */
+async function watchMember(session: Session, metrics: string): Promise<ProgressView | undefined> {
   let own: ProgressView | undefined;
-  let reportedMs = 0;
-  let outside: Promise<boolean | undefined> | undefined;
-  // Members that lack the path respond with 404, which shows as well that their process runs.
+  let lacksPath = false;
+  let fastestMs = endMs;
+  let missedMs = 0;
   await repeat(session, pollMs, async () => {
     const askedMs = session.now();
-    const response = await session.get(latencies.length === 0 ? `${progressPath}?fresh` : progressPath);
-    if (response === undefined && session.now() < watchMs) return true;
-    latencies.push(session.now() - askedMs);
-    if (response?.status === 404) outside ??= watchFromOutside(session, log);
-    if (response?.status === 200) [own, reportedMs] = [jsonIn<ProgressView>(response), session.now()];
-    return true;
+    const response = await session.get(own === undefined ? `${progressPath}?fresh` : progressPath);
+    const tookMs = session.now() - askedMs;
+    if (response !== undefined) fastestMs = Math.min(fastestMs, tookMs);
+    missedMs = response === undefined ? tookMs - fastestMs : 0;
+    own = jsonIn<ProgressView>(response) ?? own;
+    lacksPath = response?.status === 404;
+    return !lacksPath;
   });
-  const isLeader = await outside;
-  const nowMs = session.now();
-  const fastestMs = latencies.length > 1 ? Math.min(...latencies) : 0;
-  for (const ms of latencies) log.late({ lateMs: ms - fastestMs, nowMs });
-  const seen = log.view(nowMs);
-  if (own === undefined) return latencies.length === 0 ? undefined : { ...seen, isLeader: isLeader ?? true };
-  // A member that is stopped at the end of the watch cannot report that.
-  const missedSeconds = (nowMs - reportedMs - fastestMs) / 1000;
-  if (missedSeconds * 1000 < pollMs + pauseMsMin) return own;
+  if (lacksPath) return watchFromOutside(session, metrics);
+  return own && withPause(own, missedMs);
+}
+
+/** A member that is stopped at the end of the watch cannot report that. */
+function withPause(own: ProgressView, ms: number): ProgressView {
+  if (ms < pauseMsMin) return own;
   return {
     ...own,
-    watchedSeconds: own.watchedSeconds + missedSeconds,
-    pausedSeconds: own.pausedSeconds + missedSeconds,
-    lateSeconds: own.lateSeconds + missedSeconds,
+    watchedSeconds: own.watchedSeconds + ms / 1000,
+    pausedSeconds: own.pausedSeconds + ms / 1000,
+    lateSeconds: own.lateSeconds + ms / 1000,
     pauses: own.pauses + 1,
   };
 }
 
-/** Resolves to whether the member leads, if its metrics have told that. */
-async function watchFromOutside(session: Session, log: ProgressLog): Promise<boolean | undefined> {
-  const reads = repeat(session, pollMs, async () => {
+async function watchFromOutside(session: Session, metrics: string): Promise<ProgressView> {
+  const log = new ProgressLog(session.now());
+  const [isLeader, requests] = await Promise.all([
+    watchMetrics(session, log, metrics),
+    watchPauses(session, log),
+    watchReads(session, log),
+  ]);
+  // Unless other requests were served meanwhile, it may be doctor or its own link that is slow.
+  if (requests < requestsMin) log.idle("read", session.now());
+  return { ...log.view(session.now()), isLeader };
+}
+
+function watchReads(session: Session, log: ProgressLog): Promise<void> {
+  return repeat(session, pollMs, async () => {
     log.waiting("read", { sinceMs: session.now() });
     const { status } = (await session.get("/readyz/linearizable_read")) ?? {};
     if (status === 200) log.readSucceeded(session.now());
-    // Go etcd before 3.5.12 does not have the check.
+    // Old versions of Go etcd do not have the check.
     if (status === 404) log.idle("read", session.now());
     return status !== 404;
   });
-  let isLeader: boolean | undefined;
+}
+
+/** The fastest response shows how much of each is due to the distance. Resolves to the number of requests. */
+async function watchPauses(session: Session, log: ProgressLog): Promise<number> {
+  const latencies: number[] = [];
+  let fastestMs = endMs;
+  await repeat(session, pausePollMs, async () => {
+    const askedMs = session.now();
+    const response = await session.get("/version");
+    latencies.push(session.now() - askedMs);
+    if (response !== undefined) fastestMs = Math.min(fastestMs, session.now() - askedMs);
+    return true;
+  });
+  for (const ms of latencies) log.late({ lateMs: ms - fastestMs, nowMs: session.now() });
+  return latencies.length;
+}
+
+/** Resolves to whether the member leads. */
+async function watchMetrics(session: Session, log: ProgressLog, first: string): Promise<boolean> {
+  let latest: string | undefined;
   let last: Position | undefined;
+  let scrapedMs = 0;
   await repeat(session, scrapeMs, async () => {
-    const { status, text = "" } = (await session.get("/metrics")) ?? {};
-    if (status !== 200) return true;
+    const response = latest === undefined ? { status: 200, text: first } : await session.get("/metrics");
+    if (response?.status !== 200) return true;
+    latest = response.text;
+    scrapedMs = session.now();
     const [committed, applied = 0, pending = 0] = ["committed_total", "applied_total", "pending"].map((name) =>
-      gauge(text, `etcd_server_proposals_${name}`),
+      gauge(latest, `etcd_server_proposals_${name}`),
     );
     log.proposals({ pending, appliedIndex: applied }, session.now());
     // A scrape does not read its values at one moment, so only a position that has not changed is exact.
-    const position: Position = [applied, gauge(text, "etcd_debugging_mvcc_current_revision") ?? 0];
+    const position: Position = [applied, gauge(latest, "etcd_debugging_mvcc_current_revision") ?? 0];
     if (committed === applied && position[1] > 0 && `${position}` === `${last}`) log.reached(position);
     last = position;
-    isLeader = samples(text, "etcd_server_is_leader").length > 0;
     return true;
   });
-  await reads;
-  return isLeader;
+  // Proposals that were pending may have been applied since, so a wait counts only if a late scrape has seen it.
+  if (scrapedMs < watchMs - scrapeMs / 2) log.idle("proposal", scrapedMs);
+  return samples(latest ?? first, "etcd_server_is_leader").length > 0;
 }
 
 function jsonIn<Value>(response: HttpResponse | undefined): Value | undefined {

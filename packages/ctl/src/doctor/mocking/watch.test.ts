@@ -14,7 +14,7 @@ const ids = ["1", "2", "3"];
 
 /** Watches three members of Go etcd. `behaviour` gets a member's id, the path and the time, and may change the response. */
 async function watched(behaviour) {
-  const beganMs = performance.now();
+  let beganMs = performance.now();
   getResponse.mockImplementation(async ({ hostname, pathname }, { timeoutMs }) => {
     const usual = { ms: 5, status: pathname === "/debug/progress" ? 404 : 200, pending: 0, applied: 9, revision: 5 };
     const { ms, status, pending, applied, revision } = {
@@ -31,7 +31,13 @@ async function watched(behaviour) {
     const view = { id, leader: "1", term: 2, connected: ids, committedIndex: 9, appliedIndex: 9 };
     return { id, name: `m${id}`, peerUrls: [], clientUrls: [], probe: { kind: "responded", view } };
   });
-  const probes = new Map(ids.map((id) => [id, { endpoint: `http://m${id}`, metrics: "" }]));
+  const probes = new Map();
+  for (const id of ids) {
+    const scrape = getResponse(new URL(`http://m${id}/metrics`), { timeoutMs: 5000 });
+    await vi.runAllTimersAsync();
+    probes.set(id, { endpoint: `http://m${id}`, metrics: (await scrape).text });
+  }
+  beganMs = performance.now();
   const watching = watchCluster({ state: { members, alarms: [] }, probes, given: [], discovered: [] }, {});
   await vi.runAllTimersAsync();
   expect(performance.now() - beganMs).toBeLessThan(3000);
@@ -41,6 +47,7 @@ async function watched(behaviour) {
 test.each([
   ["works", () => ({}), []],
   ["is far from doctor", (id) => ({ ms: id === "2" ? 600 : 5 }), []],
+  ["is watched over a slow link", (_, path) => ({ ms: /progress|metrics/.test(path) ? 5 : 7000 }), []],
   ["is busy", (_id, _path, ms) => ({ pending: 50, applied: 9 + ms, revision: 5 + ms }), []],
   ["commits nothing", () => ({ pending: 3 }), ["noProgress m1"]],
   ["has a member that cannot read", (id, path) => id === "2" && /read/.test(path) && { ms: 7000 }, ["overdue m2"]],
