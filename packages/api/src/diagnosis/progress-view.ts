@@ -33,7 +33,7 @@ export interface ProgressView {
   readonly positions: readonly Position[];
   /** This and the rest are absent when the member is watched from outside. */
   readonly electionSeconds?: number | undefined;
-  /** Absent until the first test of its links has ended. */
+  /** A link is missing until its first test has ended. */
   readonly links?: readonly LinkView[] | undefined;
   readonly strangers?: Strangers | undefined;
 }

@@ -33,6 +33,7 @@ test.each([
   ["is idle", []],
   ["has slow disks alike", [waits({ log: 2.2 }), { longestWaitSeconds: { log: 1.5 } }]],
   ["is short of CPU time alike", alike(paused)],
+  ["is on busy machines", [paused, { lateSeconds: 0.8 }, { lateSeconds: 0.4 }]],
   ["has had one pause", [{ ...paused, pauses: 1 }]],
   ["has saturated links alike", alike({ all: slow })],
   ["has a distant member", [{}, {}, { all: { large: "quick", largeSeconds: 0.9 } }]],

@@ -36,7 +36,7 @@ interface Pair {
 const overdueAfter: Readonly<Record<Work, number>> = { read: 2, proposal: 2, log: 2, expiry: 2, database: 4 };
 /** A member differs from the others if its figure is this many times theirs. */
 const factor = 3;
-const pausedShareMax = 0.3;
+const pausedShareMax = 0.4;
 const lastingShare = 0.9;
 /** Three retransmissions, among a few dozen requests. */
 const delayedSecondsMax = 0.6;
@@ -57,7 +57,7 @@ export function progressFindings(state: ClusterState): readonly ProgressFinding[
   const leader = state.members.find(({ id }) => id === leaderOf(state));
   if (leader === undefined) return [];
   const all = watchedIn(state);
-  const own = all.flatMap((one) => pausedFinding(one, all) ?? overdueFinding(one, all, ["log", "database"]) ?? []);
+  const own = all.flatMap((one) => overdueFinding(one, all, ["log", "database"]) ?? pausedFinding(one, all) ?? []);
   const causes = [...own, ...linkFindings(state)];
   const voters = state.members.filter(({ isLearner }) => !isLearner);
   const waiting = all.filter((one) => !one.member.isLearner && (isOverdue(one, "read") || isOverdue(one, "proposal")));
@@ -84,9 +84,11 @@ function overdueFinding(one: Watched, all: readonly Watched[], kinds: readonly W
 }
 
 function pausedFinding(one: Watched, all: readonly Watched[]): ProgressFinding | undefined {
-  const shareOf = ({ pausedSeconds, watchedSeconds }: ProgressView): number =>
-    pausedSeconds / Math.max(watchedSeconds, watchedSecondsMin);
-  const [share, usual] = [shareOf(one.progress), usualOf(one, all, shareOf)];
+  const shareOf = (seconds: number, { watchedSeconds }: ProgressView): number =>
+    seconds / Math.max(watchedSeconds, watchedSecondsMin);
+  const share = shareOf(one.progress.pausedSeconds, one.progress);
+  // On busy machines it is chance whose delays are long enough to count as pauses.
+  const usual = usualOf(one, all, (other) => shareOf(other.lateSeconds, other));
   const differs = usual !== undefined && share >= pausedShareMax && share >= factor * usual;
   // Any process pauses once in a while, for example for one slow sync.
   const isLasting = one.progress.pauses > 1 || share >= lastingShare;

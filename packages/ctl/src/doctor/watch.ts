@@ -25,14 +25,14 @@ import { gauge } from "./metric-values.js";
 import type { Survey } from "./survey.js";
 
 /** No request begins after this time. It is over two default election timeouts, after which work is overdue. */
-const watchMs = 2400;
+const watchMs = 2300;
 /** No response is awaited after this time. */
-const endMs = 2800;
+const endMs = 2850;
 const pollMs = 600;
 /** From outside, a pause is seen only by a request that falls into it. */
 const pausePollMs = 200;
 /** A scrape takes a member of etcd-ts tens of milliseconds of CPU time. */
-const scrapeMs = 1200;
+const scrapeMs = 1150;
 const requestsMin = 4;
 
 /** The requests to one member. Times are counted from the beginning of the watch. */
@@ -138,14 +138,16 @@ function withPause(own: ProgressView, ms: number): ProgressView {
 
 async function watchFromOutside(session: Session, metrics: string): Promise<ProgressView> {
   const log = new ProgressLog(session.now());
-  const [isLeader, requests] = await Promise.all([
+  const [{ isLeader, isComplete }, requests] = await Promise.all([
     watchMetrics(session, log, metrics),
     watchPauses(session, log),
     watchReads(session, log),
   ]);
   // Unless other requests were served meanwhile, it may be doctor or its own link that is slow.
   if (requests < requestsMin) log.idle("read", session.now());
-  return { ...log.view(session.now()), isLeader };
+  const seen = log.view(session.now());
+  // Reads alone do not show that a member works, because they need no large message.
+  return { ...seen, hasRead: seen.hasRead && isComplete, isLeader };
 }
 
 function watchReads(session: Session, log: ProgressLog): Promise<void> {
@@ -174,8 +176,8 @@ async function watchPauses(session: Session, log: ProgressLog): Promise<number> 
   return latencies.length;
 }
 
-/** Resolves to whether the member leads. */
-async function watchMetrics(session: Session, log: ProgressLog, first: string): Promise<boolean> {
+/** Without `isComplete`, proposals were pending, and no late scrape has shown what became of them. */
+async function watchMetrics(session: Session, log: ProgressLog, first: string): Promise<{ readonly isLeader: boolean; readonly isComplete: boolean }> {
   let latest: string | undefined;
   let last: Position | undefined;
   let scrapedMs = 0;
@@ -194,9 +196,9 @@ async function watchMetrics(session: Session, log: ProgressLog, first: string): 
     last = position;
     return true;
   });
-  // Proposals that were pending may have been applied since, so a wait counts only if a late scrape has seen it.
-  if (scrapedMs < watchMs - scrapeMs / 2) log.idle("proposal", scrapedMs);
-  return samples(latest ?? first, "etcd_server_is_leader").length > 0;
+  const isComplete = scrapedMs >= watchMs - scrapeMs / 2 || !gauge(latest, "etcd_server_proposals_pending");
+  if (!isComplete) log.idle("proposal", scrapedMs);
+  return { isLeader: samples(latest ?? first, "etcd_server_is_leader").length > 0, isComplete };
 }
 
 function jsonIn<Value>(response: HttpResponse | undefined): Value | undefined {

@@ -20,6 +20,7 @@ const testMs = 2100;
 /** The small requests before the large ones measure the round trip. Those after them look for lost packets. */
 const roundTripPhaseMs = 400;
 const roundTripCount = 8;
+const smallPhaseMs = 1700;
 const smallCountMax = 40;
 /** A large request takes this long at 3.7 Mbit/s. */
 const transferMsMax = 300;
@@ -73,7 +74,7 @@ export async function testLink(
   const clockOffsetSeconds = Math.round(fastest.clockOffsetMs ?? 0) / 1000;
   if (!sendsLarge) return { ...untested, clockOffsetSeconds };
   const large = await testLarge(ports, url, { endMs, slowMs: transferMsMax + roundTripsMax * fastest.ms });
-  if (large.large === "quick") await sendSmall({ countMax: smallCountMax, untilMs: endMs });
+  if (large.large === "quick") await sendSmall({ countMax: smallCountMax, untilMs: beganMs + smallPhaseMs });
   const delays = small.map(({ ms }) => ms - fastest.ms).filter((ms) => ms >= retransmissionMs);
   const delayedSeconds = Math.round(delays.reduce((sum, ms) => sum + ms, 0)) / 1000;
   const isLossy = large.large === "lost" && (delays.length > 1 || fastest.ms >= retransmissionMs);

@@ -14,7 +14,7 @@ const lingerMs = 6000;
 /** While the console is open, the links are tested this often. */
 const linkIntervalMs = 10_000;
 /** A doctor that asks for a fresh watch within this time shares that of another. */
-const freshMs = 2500;
+const freshMs = 2300;
 
 /** One period of being watched. */
 interface Watch {
@@ -115,8 +115,11 @@ export class ProgressWatch {
     watch.linksTestedMs = clock.now();
     const peers = membership.members().filter(({ id, name }) => id !== memberId && name !== "");
     const ports = { clock, network: this.#network, isWanted };
-    watch.links = await Promise.all(
-      peers.map((peer) => testLink(ports, peer, { sendsLarge: !isLearner && !peer.isLearner })),
-    );
+    const test = async (peer: (typeof peers)[number]): Promise<void> => {
+      const link = await testLink(ports, peer, { sendsLarge: !isLearner && !peer.isLearner });
+      const isKept = ({ id }: LinkView): boolean => id !== link.id && peers.some((each) => String(each.id) === id);
+      watch.links = [...(watch.links ?? []).filter(isKept), link];
+    };
+    await Promise.all(peers.map(test));
   }
 }
