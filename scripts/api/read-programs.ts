@@ -13,7 +13,7 @@ interface Method {
 
 /** The routes beside those of the gateway. A new route must be added here to be recorded. */
 const plainRoutes = [
-  ...["/health", "/version", "/metrics", "/debug/vars", "/console/"],
+  ...["/health", "/version", "/metrics", "/debug/vars", "/debug/progress", "/console/"],
   ...["/livez", "/livez/serializable_read", "/readyz", "/readyz/data_corruption", "/readyz/linearizable_read"],
   ...["/readyz/non_learner", "/readyz/serializable_read"],
 ];

@@ -33,7 +33,7 @@ export interface ProgressView {
   readonly positions: readonly Position[];
   /** This and the rest are absent when the member is watched from outside. */
   readonly electionSeconds?: number | undefined;
-  /** A link is missing until its first test has ended. */
+  /** Absent until the first test of its links has ended. */
   readonly links?: readonly LinkView[] | undefined;
   readonly strangers?: Strangers | undefined;
 }
@@ -91,7 +91,7 @@ export class ProgressLog {
   /** The waits that go on in `earlier` go on here. */
   constructor(nowMs: number, earlier?: ProgressLog) {
     this.#beganMs = nowMs;
-    this.#waits = new Map(earlier && earlier.#waits);
+    this.#waits = new Map(earlier === undefined ? [] : earlier.#waits);
   }
 
   /** The wait begins again whenever `completed`, which counts what has been done of that work, changes. */
@@ -145,7 +145,13 @@ export class ProgressLog {
       else longestWaitSeconds[what] = Math.max(longestWaitSeconds[what] ?? 0, seconds(ms));
     }
     const pauses = delays.filter((ms) => ms >= pauseMsMin);
-    const totalOf = (all: readonly number[]): number => seconds(Math.min(watchedMs, all.reduce((sum, ms) => sum + ms, 0)));
+    const totalOf = (all: readonly number[]): number =>
+      seconds(
+        Math.min(
+          watchedMs,
+          all.reduce((sum, ms) => sum + ms, 0),
+        ),
+      );
     return {
       ...{ watchedSeconds: seconds(watchedMs), hasRead: nowMs - this.#readAtMs <= windowMs },
       hasApplied: nowMs - this.#appliedAtMs <= windowMs,

@@ -1,6 +1,14 @@
 /** Says what the watch has confirmed and what it could not check. What it has found wrong is among the findings. */
 
-import { type ClusterState, leaderOf, nameOf, pairsIn, type ProgressView, type ReportedMember, watchedIn } from "@etcd-ts/api/internal";
+import {
+  type ClusterState,
+  leaderOf,
+  nameOf,
+  type ProgressView,
+  pairsIn,
+  type ReportedMember,
+  watchedIn,
+} from "@etcd-ts/api/internal";
 import { type CheckResult, result } from "./result.js";
 
 /** `found` has the results so far. A check that has a finding gets no further result. */
@@ -20,7 +28,9 @@ function describeWork(state: ClusterState): readonly CheckResult[] {
   });
   if (unseen.length > 0) {
     const why = "The check needs HTTP at the client URL, and may need another try on a busy member";
-    return [result("progress", "unknown", `Reads or pending writes were not seen to end on ${namesOf(unseen)}. ${why}.`)];
+    return [
+      result("progress", "unknown", `Reads or pending writes were not seen to end on ${namesOf(unseen)}. ${why}.`),
+    ];
   }
   if (served.length === 0) return [];
   return [result("progress", "ok", `Linearizable reads succeed on ${namesOf(served)}, and no proposal is overdue.`)];
@@ -42,8 +52,11 @@ function describeLinks(state: ClusterState): readonly CheckResult[] {
   if (pairs.length === 0) return [];
   const open = pairs.filter(({ large }) => large !== "quick").map(({ ends }) => ends.map(nameOf).join(" and "));
   if (open.length > 0) {
-    const why = "The test needs etcd-ts 1.4 or later at one end, and says nothing if all links are slow or the members are too busy";
-    return [result("links", "unknown", `Large messages were not seen to pass promptly between ${open.join(", ")}. ${why}.`)];
+    const why =
+      "The test needs etcd-ts 1.4 or later at one end, and says nothing if all links are slow or the members are too busy";
+    return [
+      result("links", "unknown", `Large messages were not seen to pass promptly between ${open.join(", ")}. ${why}.`),
+    ];
   }
   return [result("links", "ok", "Large messages pass between the voters that are connected.")];
 }

@@ -25,14 +25,14 @@ import { gauge } from "./metric-values.js";
 import type { Survey } from "./survey.js";
 
 /** No request begins after this time. It is over two default election timeouts, after which work is overdue. */
-const watchMs = 2300;
+const watchMs = 2400;
 /** No response is awaited after this time. */
-const endMs = 2850;
+const endMs = 2800;
 const pollMs = 600;
 /** From outside, a pause is seen only by a request that falls into it. */
 const pausePollMs = 200;
 /** A scrape takes a member of etcd-ts tens of milliseconds of CPU time. */
-const scrapeMs = 1150;
+const scrapeMs = 1200;
 const requestsMin = 4;
 
 /** The requests to one member. Times are counted from the beginning of the watch. */
@@ -57,7 +57,9 @@ export async function watchCluster(survey: Survey, connected: Connected): Promis
     const probe = probes.get(id);
     const session = sessionOf(probe);
     if (session !== undefined) {
-      return probe?.isPeerPort ? poll(session, "/members/view", (view: MemberView) => view.progress) : watchMember(session, probe?.metrics ?? "");
+      return probe?.isPeerPort
+        ? poll(session, "/members/view", (view: MemberView) => view.progress)
+        : watchMember(session, probe?.metrics ?? "");
     }
     const base = relay && httpUrlOf(relay.endpoint, connected);
     const pick = ({ members }: ClusterReport): ProgressView | undefined =>
@@ -138,16 +140,14 @@ function withPause(own: ProgressView, ms: number): ProgressView {
 
 async function watchFromOutside(session: Session, metrics: string): Promise<ProgressView> {
   const log = new ProgressLog(session.now());
-  const [{ isLeader, isComplete }, requests] = await Promise.all([
+  const [isLeader, requests] = await Promise.all([
     watchMetrics(session, log, metrics),
     watchPauses(session, log),
     watchReads(session, log),
   ]);
   // Unless other requests were served meanwhile, it may be doctor or its own link that is slow.
   if (requests < requestsMin) log.idle("read", session.now());
-  const seen = log.view(session.now());
-  // Reads alone do not show that a member works, because they need no large message.
-  return { ...seen, hasRead: seen.hasRead && isComplete, isLeader };
+  return { ...log.view(session.now()), isLeader };
 }
 
 function watchReads(session: Session, log: ProgressLog): Promise<void> {
@@ -176,8 +176,8 @@ async function watchPauses(session: Session, log: ProgressLog): Promise<number> 
   return latencies.length;
 }
 
-/** Without `isComplete`, proposals were pending, and no late scrape has shown what became of them. */
-async function watchMetrics(session: Session, log: ProgressLog, first: string): Promise<{ readonly isLeader: boolean; readonly isComplete: boolean }> {
+/** Resolves to whether the member leads. */
+async function watchMetrics(session: Session, log: ProgressLog, first: string): Promise<boolean> {
   let latest: string | undefined;
   let last: Position | undefined;
   let scrapedMs = 0;
@@ -196,9 +196,9 @@ async function watchMetrics(session: Session, log: ProgressLog, first: string): 
     last = position;
     return true;
   });
-  const isComplete = scrapedMs >= watchMs - scrapeMs / 2 || !gauge(latest, "etcd_server_proposals_pending");
-  if (!isComplete) log.idle("proposal", scrapedMs);
-  return { isLeader: samples(latest ?? first, "etcd_server_is_leader").length > 0, isComplete };
+  // Proposals that were pending may have been applied since, so a wait counts only if a late scrape has seen it.
+  if (scrapedMs < watchMs - scrapeMs / 2) log.idle("proposal", scrapedMs);
+  return samples(latest ?? first, "etcd_server_is_leader").length > 0;
 }
 
 function jsonIn<Value>(response: HttpResponse | undefined): Value | undefined {

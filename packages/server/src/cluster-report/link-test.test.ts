@@ -53,7 +53,8 @@ test("a closed connection points to a certificate only with TLS", async () => {
 test("strangers count while they keep calling", () => {
   const counts = new StrangerCounts();
   counts.refused({ memberId: 9n, clusterId: 1n }, 0);
-  for (let ms = 0; ms < 3000; ms += 100) for (const memberId of [7n, 8n]) counts.refused({ memberId, clusterId: 1n }, ms);
+  for (let ms = 0; ms < 3000; ms += 100)
+    for (const memberId of [7n, 8n]) counts.refused({ memberId, clusterId: 1n }, ms);
   expect(counts.view(3000)).toEqual({ memberIds: ["7", "8"], requests: 60, isSinceStart: true });
   expect(counts.view(9000)).toBeUndefined();
 });

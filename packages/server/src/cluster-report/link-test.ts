@@ -6,7 +6,13 @@
 import type { LinkView } from "@etcd-ts/api/internal";
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import type { Clock, Network } from "../env.js";
-import { paddedProbePath, probePaddingBytes, readProbeResponse } from "../peers/prober.js";
+
+/**
+ * Takes a body of `probePaddingBytes`, and responds once that has arrived. Go etcd does so too, with a redirect because of
+ * the two slashes. Earlier releases respond with 404 after the head.
+ */
+export const paddedProbePath = "/raft//probing";
+export const probePaddingBytes: number = 128 * 1024;
 
 export interface LinkTestPorts {
   readonly clock: Clock;
@@ -113,7 +119,8 @@ async function attempt(
     const timeoutMs = Math.max(1, Math.ceil(endMs - beganMs));
     const request = { url, method: "GET", headers: {}, timeoutMs, responseBytesMax } as const;
     const response = await network.post({ ...request, ...(body && { body }) });
-    const { time = beganWallMs } = readProbeResponse(response.body);
+    const [, text = ""] = /"Now"\s*:\s*"([^"]+)"/.exec(new TextDecoder().decode(response.body)) ?? [];
+    const time = Date.parse(text) || beganWallMs;
     // The peer has read its clock at some moment of the exchange.
     const clockOffsetMs = time - Math.min(Math.max(time, beganWallMs), clock.wallTime());
     return { ms: clock.now() - beganMs, clockOffsetMs };

@@ -16,12 +16,6 @@ import { hexId } from "./identity.js";
 import type { UrlPicker } from "./url-picker.js";
 
 export const probeIntervalMs = 4000;
-/**
- * Takes a body of `probePaddingBytes`, and responds once that has arrived. Go etcd does so too, with a redirect because of
- * the two slashes. Earlier releases respond with 404 after the head.
- */
-export const paddedProbePath = "/raft//probing";
-export const probePaddingBytes: number = 128 * 1024;
 /** Rounds from one question to the next while there is nothing new to hear. */
 const roundsAtRest = 4;
 const logIntervalMs = 30_000;
@@ -96,7 +90,7 @@ export class Prober {
     const roundTripMs = clock.now() - startedAt;
     this.#smoothedMs += (roundTripMs - this.#smoothedMs) * newestWeight;
     metrics.roundTripSeconds.observe(this.#smoothedMs / 1000);
-    const { time: theirTime, applied } = readProbeResponse(response.body);
+    const { time: theirTime, applied } = readResponse(response.body);
     metrics.entriesBehind = applied === undefined ? null : appliedIndex() - applied;
     const driftMs = theirTime === undefined ? 0 : clock.wallTime() - theirTime - roundTripMs / 2;
     if (Math.abs(driftMs) <= clockDriftMsMax) {
@@ -124,7 +118,7 @@ interface ProbeResponse {
 }
 
 /** What `probeResponse` of another member wrote, or Go's, which knows of the time only. */
-export function readProbeResponse(body: Uint8Array): ProbeResponse {
+function readResponse(body: Uint8Array): ProbeResponse {
   const text = new TextDecoder().decode(body);
   const time = Date.parse(/"Now"\s*:\s*"([^"]+)"/.exec(text)?.[1] ?? "");
   const applied = /"Applied"\s*:\s*(\d{1,15})\b/.exec(text)?.[1];

@@ -8,6 +8,7 @@
  */
 
 import { type Message, MessageType } from "@etcd-ts/raft";
+import { paddedProbePath, probePaddingBytes } from "../cluster-report/link-test.js";
 import type { ServedRequest } from "../env.js";
 import { createPeerMetrics, type MemberMetrics, type PeerMetrics } from "../metrics/member-metrics.js";
 import { serverVersion } from "../version.js";
@@ -18,7 +19,7 @@ import { Peer, type PeerEnvironment, type StreamKind } from "./peer.js";
 import { PeerStatus } from "./peer-status.js";
 import { Pipeline } from "./pipeline.js";
 import { refusesConnections } from "./port-probe.js";
-import { paddedProbePath, probePaddingBytes, probeResponse } from "./prober.js";
+import { probeResponse } from "./prober.js";
 import { decodeRaftMessage } from "./raft-message.js";
 import { UrlPicker } from "./url-picker.js";
 

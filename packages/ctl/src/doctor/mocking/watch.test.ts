@@ -51,7 +51,11 @@ test.each([
   ["is busy", (_id, _path, ms) => ({ pending: 50, applied: 9 + ms, revision: 5 + ms }), []],
   ["commits nothing", () => ({ pending: 3 }), ["noProgress m1"]],
   ["has a member that cannot read", (id, path) => id === "2" && /read/.test(path) && { ms: 7000 }, ["overdue m2"]],
-  ["has a member that is stopped 70% of the time", (id, _, ms) => id === "3" && ms % 1000 < 700 && { ms: 700 - (ms % 1000) }, ["paused m3"]],
+  [
+    "has a member that is stopped 70% of the time",
+    (id, _, ms) => id === "3" && ms % 1000 < 700 && { ms: 700 - (ms % 1000) },
+    ["paused m3"],
+  ],
   ["was restored from two snapshots", (id) => ({ revision: id === "1" ? 8 : 5 }), ["diverged m1"]],
 ])("a cluster of Go etcd that %s", async (_, behaviour, expected) => {
   const findings = findingsIn(await watched(behaviour), undefined);
