@@ -36,7 +36,7 @@ test.each([
   ["has had one pause", [{ ...paused, pauses: 1 }]],
   ["has saturated links alike", alike({ all: slow })],
   ["has a distant member", [{}, {}, { all: { large: "quick", largeSeconds: 0.9 } }]],
-  ["has a member that was too busy to test its links", [{ all: slow, lateSeconds: 0.5 }]],
+  ["has a member that was too busy to test its links", [{ all: slow, lateSeconds: 0.7 }]],
   [
     "has delays that a busy member explains",
     [{ all: { delayedSeconds: 1 } }, { lateSeconds: 0.3 }, { lateSeconds: 0.3 }],
@@ -61,7 +61,7 @@ test.each([
   [["paused m3"], [{ to: { 3: slow } }, { to: { 3: slow } }, paused]],
   [["largeLost m2 m1 m3"], [{}, { all: lost }]],
   [["largeLost m2 m1 m3"], [{ to: { 2: lost } }, { view: { progress: undefined } }, { to: { 2: lost } }]],
-  [["slowLink m3 m1 m2"], [{}, {}, { all: slow }]],
+  [["slowLink m3 m1 m2"], [{}, {}, { all: slow, lateSeconds: 0.4 }]],
   [["slowLink m3 m1 m2"], [{}, {}, { all: { delayedSeconds: 1.2 } }]],
   [["diverged m1 m2"], [{}, {}, at(9, 8)]],
   [["diverged m3"], [{}, {}, at(10, 4)]],

@@ -38,6 +38,8 @@ const overdueAfter: Readonly<Record<Work, number>> = { read: 2, proposal: 2, log
 const factor = 3;
 const pausedShareMax = 0.4;
 const lastingShare = 0.9;
+/** The time that a member has for the large requests to one peer. */
+const largeTestSeconds = 1.7;
 /** Three retransmissions, among a few dozen requests. */
 const delayedSecondsMax = 0.6;
 /** A shorter watch says too little about the share of pauses. */
@@ -138,8 +140,11 @@ function pairOf(one: ReportedMember, other: ReportedMember): Pair {
   if (worst === undefined) return { ends, large: "unknown", seconds: 0 };
   // A process that is late delays the requests, however good the link is.
   const late = ends.reduce((sum, { probe }) => sum + (probe.view?.progress?.lateSeconds ?? 0), 0);
-  if (worst.large !== "quick")
-    return { ends, large: late > worst.largeSeconds / 2 ? "unknown" : worst.large, seconds: worst.largeSeconds };
+  if (worst.large !== "quick") {
+    // Two requests were slow, or one took the whole test. Lateness explains them if it is half of that time.
+    const isExplained = late > Math.min(worst.largeSeconds, largeTestSeconds / 2);
+    return { ends, large: isExplained ? "unknown" : worst.large, seconds: worst.largeSeconds };
+  }
   // On a short link, TCP repairs the losses within a large request quickly, but not the loss of a lone packet.
   const delayed = Math.max(...links.map(({ delayedSeconds = 0 }) => delayedSeconds)) - 2 * late;
   return delayed >= delayedSecondsMax
