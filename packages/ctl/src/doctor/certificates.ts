@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import type { TLSSocket } from "node:tls";
 import { nameOf } from "@etcd-ts/api/internal";
-import { clientTlsSource, dial, inForeground } from "@etcd-ts/grpc/internal";
+import { clientTlsSource, dial, inForeground, ZonedUrl } from "@etcd-ts/grpc/internal";
 import type { Connected } from "../context.js";
 import { httpUrlOf } from "./endpoint-probe.js";
 import type { Survey } from "./survey.js";
@@ -34,7 +34,7 @@ export async function readCertificates({ state, given }: Survey, connected: Conn
   }
   const presented = await Promise.all(
     [...owners].slice(0, urlsMax).map(async ([origin, owner]) => {
-      const certificate = await inForeground(presentedAt(new URL(origin), connected)).catch(() => undefined);
+      const certificate = await inForeground(presentedAt(new ZonedUrl(origin), connected)).catch(() => undefined);
       return certificate === undefined ? [] : [validityOf(owner, certificate)];
     }),
   );

@@ -19,6 +19,7 @@ import {
 } from "@etcd-ts/api/internal";
 import { formatDuration, textOf } from "@etcd-ts/cli";
 import { isEtcdError } from "@etcd-ts/client";
+import { ZonedUrl } from "@etcd-ts/grpc/internal";
 import type { Connected } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { getResponse, getText } from "../member-http.js";
@@ -90,21 +91,21 @@ export function httpUrlOf(endpoint: string, { tls }: Pick<Connected, "tls">): UR
   if (/^unixs?:/.test(endpoint)) return undefined;
   const withScheme = /^https?:\/\//.test(endpoint) ? endpoint : `${tls === undefined ? "http" : "https"}://${endpoint}`;
   const text = withScheme.replace("://:", "://127.0.0.1:");
-  return URL.canParse(text) ? new URL(text) : undefined;
+  return ZonedUrl.canParse(text) ? new ZonedUrl(text) : undefined;
 }
 
 async function probeHttp(endpoint: string, connected: Connected): Promise<Parts> {
   const base = httpUrlOf(endpoint, connected);
   if (base === undefined) return {};
   const options = { tls: connected.tls, ...connected.timed };
-  const get = (path: string): Promise<string | undefined> => getText(new URL(path, base), options);
+  const get = (path: string): Promise<string | undefined> => getText(new ZonedUrl(path, base), options);
   const getJson = <T>(path: string): Promise<T | undefined> =>
     get(path)
       .then((text) => JSON.parse(text ?? "") as T)
       .catch(() => undefined);
   const variables = await get("/debug/vars");
   if (variables === undefined) {
-    const { status, text: members } = await getResponse(new URL("/members", base), options);
+    const { status, text: members } = await getResponse(new ZonedUrl("/members", base), options);
     if (status === 400) return { error: badRequest };
     if (status === 503 && [waitingToJoin, heldAtStart].some((text) => members.startsWith(text))) {
       return { isPeerPort: true, error: members.slice(0, reasonLengthMax).trim() };
@@ -134,7 +135,7 @@ export async function membersAtPeerPort(
   const [url] = flagValue(words, "initial-advertise-peer-urls")?.split(",") ?? [];
   const base = url === undefined ? undefined : httpUrlOf(url, connected);
   if (base === undefined) return undefined;
-  return getText(new URL("/members", base), { tls: connected.tls, ...connected.timed })
+  return getText(new ZonedUrl("/members", base), { tls: connected.tls, ...connected.timed })
     .then((text) => peerListIn(text ?? ""))
     .catch(() => undefined);
 }

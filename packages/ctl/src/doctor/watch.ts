@@ -18,6 +18,7 @@ import {
   type ReportedMember,
   samples,
 } from "@etcd-ts/api/internal";
+import { ZonedUrl } from "@etcd-ts/grpc/internal";
 import type { Connected } from "../context.js";
 import { getResponse, type HttpResponse } from "../member-http.js";
 import { type EndpointProbe, httpUrlOf } from "./endpoint-probe.js";
@@ -79,7 +80,9 @@ export async function watchCluster(survey: Survey, connected: Connected): Promis
 function openSession(base: URL, { tls }: Connected, beganMs: number): Session {
   const now = (): number => performance.now() - beganMs;
   const get = (path: string): Promise<HttpResponse | undefined> =>
-    getResponse(new URL(path, base), { tls, timeoutMs: Math.max(1, Math.ceil(endMs - now())) }).catch(() => undefined);
+    getResponse(new ZonedUrl(path, base), { tls, timeoutMs: Math.max(1, Math.ceil(endMs - now())) }).catch(
+      () => undefined,
+    );
   return { now, get };
 }
 

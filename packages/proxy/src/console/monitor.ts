@@ -5,6 +5,7 @@
  */
 
 import type { ClusterMember, ClusterReport, MemberView, Probe, ReportedMember } from "@etcd-ts/api/internal";
+import { ZonedUrl } from "@etcd-ts/grpc/internal";
 import { redacted, shared } from "@etcd-ts/server/internal";
 import { fetchText } from "./fetch-text.js";
 import type { MemberRequest } from "./member-request.js";
@@ -97,7 +98,9 @@ export class ClusterMonitor {
     const advertised = (this.#members ?? []).flatMap(originsOf).slice(0, advertisedUrlsMax);
     const origins = [...new Set([...endpoints.map(({ origin }) => origin), ...advertised])];
     const probes = new Map(
-      await Promise.all(origins.map(async (origin) => [origin, await probeEndpoint(new URL(origin), send)] as const)),
+      await Promise.all(
+        origins.map(async (origin) => [origin, await probeEndpoint(new ZonedUrl(origin), send)] as const),
+      ),
     );
     for (const { origin } of endpoints) {
       this.#noteError(origin, probes.get(origin)?.probe);
@@ -128,7 +131,7 @@ export class ClusterMonitor {
   /** Returns whether a member gave the list. It needs no quorum, but a token if authentication is enabled. */
   async #readMembers(probes: ReadonlyMap<string, EndpointProbe>, token: string | undefined): Promise<boolean> {
     if (viewOf(probes.get(this.endpoint.origin)) === undefined) return false;
-    const url = new URL("/v3/cluster/member/list", this.endpoint);
+    const url = new ZonedUrl("/v3/cluster/member/list", this.endpoint);
     const list = await fetchText({ url, send: this.#options.send, body: "{}", token })
       .then((text) => JSON.parse(text ?? "{}") as WireMembers)
       .catch(() => undefined);
@@ -197,5 +200,7 @@ function rankOf(result: EndpointProbe | undefined): number {
 }
 
 function originsOf({ clientUrls }: ClusterMember): readonly string[] {
-  return clientUrls.filter((url) => /^https?:\/\//.test(url) && URL.canParse(url)).map((url) => new URL(url).origin);
+  return clientUrls
+    .filter((url) => /^https?:\/\//.test(url) && ZonedUrl.canParse(url))
+    .map((url) => new ZonedUrl(url).origin);
 }

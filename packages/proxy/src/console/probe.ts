@@ -1,6 +1,7 @@
 /** Reads a member's view of the cluster from `/debug/vars` and `/metrics`, which need neither a token nor a quorum. */
 
 import { knownPeersIn, type Probe, type ProgressView, progressPath, samples, viewIn } from "@etcd-ts/api/internal";
+import { ZonedUrl } from "@etcd-ts/grpc/internal";
 import { fetchText } from "./fetch-text.js";
 import type { MemberRequest } from "./member-request.js";
 
@@ -15,7 +16,7 @@ export interface EndpointProbe {
 export async function probeEndpoint(endpoint: URL, send: MemberRequest): Promise<EndpointProbe> {
   try {
     const [variables, metrics, progress] = await Promise.all(
-      ["/debug/vars", "/metrics", progressPath].map((path) => fetchText({ url: new URL(path, endpoint), send })),
+      ["/debug/vars", "/metrics", progressPath].map((path) => fetchText({ url: new ZonedUrl(path, endpoint), send })),
     );
     if (variables === undefined || metrics === undefined) throw new Error("/debug/vars or /metrics is not served");
     const peers = knownPeersIn(metrics);
