@@ -76,6 +76,17 @@ class World {
 
 const times = (count, make) => Array.from({ length: count }, (_, index) => make(index));
 
+it.each([false, true])("a large event of many watchers counts once, so each keeps it: prevKv %s", (prevKv) => {
+  const world = new World();
+  world.write("a", 20_000);
+  const stream = world.open(times(50, () => ({ key: "a", prevKv })));
+  world.write("a", 20_000);
+  expect(world.hub.heldBytes).toBeLessThan(50_000);
+  expect(stream.parked.size).toBe(0);
+  world.hub.closeStream(stream);
+  expect(world.hub.heldBytes).toBe(0);
+});
+
 describe("streams whose clients have stopped reading", () => {
   it.each([
     { name: "large values", sizeBytes: 40_000, writes: 30, keys: 1 },

@@ -93,10 +93,8 @@ export class WatchStream {
   #last: QueuedMessage | undefined;
   #queuedEvents = 0;
   #queuedBytes = 0;
-  /** The events of the message that was taken last. The connection holds them until it asks for another. */
-  #sendingBytes = 0;
-  /** The same events, if they are large. */
-  #sendingEvents: readonly WatchEvent[] | undefined;
+  /** The message that was taken last. The connection holds its events until it asks for another. */
+  #sending: EventsMessage | PackedMessage | undefined;
   #queuedReplies = 0;
   /** Increases with each stream-wide progress notification. */
   #epoch = 0;
@@ -210,12 +208,13 @@ export class WatchStream {
   /** @internal */
   addVictim(watcher: Watcher, batch: WatchBatch): void {
     this.victims.set(watcher, batch);
-    this.#budget.heldBytes += batch.bytes;
+    this.#budget.count(watcher, batch, 1);
   }
 
   /** @internal Does nothing for a watcher that is no victim. */
   removeVictim(watcher: Watcher): void {
-    this.#budget.heldBytes -= this.victims.get(watcher)?.bytes ?? 0;
+    const batch = this.victims.get(watcher);
+    if (batch !== undefined) this.#budget.count(watcher, batch, -1);
     this.victims.delete(watcher);
   }
 
@@ -223,12 +222,14 @@ export class WatchStream {
   close(): void {
     assert(this.#watchers.size === 0, "a stream is closed without watchers");
     this.#isClosed = true;
+    for (let message = this.#head; message !== undefined; message = message.next) {
+      if (message.kind !== "reply") this.#uncount(message);
+    }
     this.#head = undefined;
     this.#last = undefined;
     this.#splitting = undefined;
     this.#queuedEvents = 0;
     this.#releaseSent();
-    this.#budget.heldBytes -= this.#queuedBytes;
     this.#queuedBytes = 0;
     this.#queuedReplies = 0;
   }
@@ -240,7 +241,7 @@ export class WatchStream {
 
   /** How much of the nearest limit is used. */
   get #fillShare(): number {
-    const ofBudget = (this.#queuedBytes + this.#sendingBytes) / this.#budget.streamBytes;
+    const ofBudget = (this.#queuedBytes + (this.#sending?.eventBytes ?? 0)) / this.#budget.streamBytes;
     return Math.max(this.#queuedEvents / this.#eventsMax, this.#queuedBytes / this.#bytesMax, ofBudget);
   }
 
@@ -249,7 +250,7 @@ export class WatchStream {
     assert(!this.isFull, "events are queued only while there is room");
     this.#queuedEvents += batch.events.length;
     this.#queuedBytes += batch.bytes;
-    this.#budget.heldBytes += batch.bytes;
+    this.#budget.count(watcher, batch, 1);
     if (isPacked(batch)) {
       watcher.tail = undefined;
       return this.#push(new PackedMessage(watcher, batch.events, batch.revision));
@@ -347,11 +348,8 @@ export class WatchStream {
       if (message.watcher.tail === message) message.watcher.tail = undefined;
       this.#queuedEvents -= message.events.length;
       this.#queuedBytes -= message.eventBytes;
-      this.#sendingBytes = message.eventBytes;
-      if (message.kind === "events" && message.eventBytes >= sharedEventBytesMin * message.events.length) {
-        this.#sendingEvents = message.events;
-        this.#budget.sending.count(message.events, 1);
-      }
+      this.#sending = message;
+      if (hasLargeEvents(message)) this.#budget.sending.count(message.events, 1);
     } else if (message.purpose === "reply") this.#queuedReplies--;
     else if (message.purpose === "progress") this.#queuedEvents--;
     this.#resumeIfHalfEmpty();
@@ -359,12 +357,16 @@ export class WatchStream {
 
   /** Returns whether the connection held events. */
   #releaseSent(): boolean {
-    if (this.#sendingBytes === 0) return false;
-    if (this.#sendingEvents !== undefined) this.#budget.sending.count(this.#sendingEvents, -1);
-    this.#sendingEvents = undefined;
-    this.#budget.heldBytes -= this.#sendingBytes;
-    this.#sendingBytes = 0;
+    const message = this.#sending;
+    if (message === undefined) return false;
+    this.#sending = undefined;
+    if (hasLargeEvents(message)) this.#budget.sending.count(message.events, -1);
+    this.#uncount(message);
     return true;
+  }
+
+  #uncount({ watcher, events, eventBytes }: EventsMessage | PackedMessage): void {
+    this.#budget.count(watcher, { events, bytes: eventBytes }, -1);
   }
 
   /** Watchers that fell behind resume together, and not one for each message that is taken. */
@@ -438,4 +440,8 @@ function isPacked(batch: WatchBatch): batch is PackedBatch {
 
 function fits(tail: EventsMessage, batch: EventBatch): boolean {
   return tail.events.length + batch.events.length <= mergedEventsMax && tail.eventBytes + batch.bytes <= mergedBytesMax;
+}
+
+function hasLargeEvents(message: EventsMessage | PackedMessage): message is EventsMessage {
+  return message.kind === "events" && message.eventBytes >= sharedEventBytesMin * message.events.length;
 }
