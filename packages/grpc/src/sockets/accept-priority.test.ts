@@ -11,7 +11,7 @@ const connections = 100;
  * One client sends request after request, while 100 others wait to be accepted.
  * Returns how many requests were served until the last was accepted.
  */
-async function requestsDuringBurst(iterationMs) {
+async function requestsDuringBurst({ iterationMs, frames }) {
   let nowMs = 0;
   const clock = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
   const port = await BoundPort.bind({ host: "127.0.0.1", port: 0 });
@@ -25,6 +25,7 @@ async function requestsDuringBurst(iterationMs) {
   const servedAtAccept = [];
   const receive = (bytes) => {
     received.push(...bytes);
+    connection.frameCount += frames;
     if (received.length < 200) setImmediate(() => socket.push(Buffer.of(received.length)));
   };
   const connection = { receive, frameCount: 0, flush: () => [], readDelayMs: 0, congested: false, over: false };
@@ -42,10 +43,14 @@ async function requestsDuringBurst(iterationMs) {
 }
 
 test.each([
-  { iterationMs: 1, least: 5, most: 15 },
-  { iterationMs: 125, least: 30, most: 70 },
-])("connections and requests take turns in iterations of $iterationMs ms, and no input is lost", async (each) => {
-  const served = await requestsDuringBurst(each.iterationMs);
-  expect(served).toBeGreaterThanOrEqual(each.least);
-  expect(served).toBeLessThanOrEqual(each.most);
-});
+  { iterationMs: 1, frames: 3, least: 90, most: 100 },
+  { iterationMs: 1, frames: 1000, least: 5, most: 15 },
+  { iterationMs: 125, frames: 1000, least: 30, most: 70 },
+])(
+  "connections and reads of $frames frames take turns in iterations of $iterationMs ms, and no input is lost",
+  async (each) => {
+    const served = await requestsDuringBurst(each);
+    expect(served).toBeGreaterThanOrEqual(each.least);
+    expect(served).toBeLessThanOrEqual(each.most);
+  },
+);

@@ -109,6 +109,7 @@ export class SocketDriver {
       this.#onBroken(error);
     }
     this.#receiving = false;
+    acceptPriority.frames += this.#connection.frameCount - framesBefore;
     if (this.#connection.readDelayMs > 0) this.#throttle(this.#connection.readDelayMs);
     else if (bytes.length < heavyChunk.bytes) this.#largeChunks = undefined;
     else this.#tookLargeChunk(bytes, this.#timers.now() - beganMs, this.#connection.frameCount - framesBefore);
