@@ -86,6 +86,7 @@ test("the first member of a cluster that has grown finds its running peers, and 
   await expect.poll(() => a.log, { timeout: 90_000 }).toMatch(new RegExp(`fatal|${ready}`));
   expect(a.log).not.toContain("fatal");
   expect(await valueAt(a)).toBe("later\n");
+  expect((await fetch(`${a.peer}/members`)).status).toBe(200);
 
   await Promise.all([a.mount(), b.stop("SIGKILL"), c.stop("SIGKILL")]);
   start(a, { "restore-from": store });

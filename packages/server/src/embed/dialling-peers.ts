@@ -2,35 +2,38 @@
 
 import { Callers } from "../auto-membership/callers.js";
 import { sleep } from "../auto-membership/parts.js";
-import type { Env, Listener, ServedRequest } from "../env.js";
+import { SharedPeerPort } from "../auto-membership/shared-peer-port.js";
+import type { Clock, Env } from "../env.js";
 import { hexId } from "../peers/identity.js";
-
-export interface DiallingOptions {
-  readonly listenUrls: readonly string[];
-  readonly clusterId: bigint | undefined;
-  readonly electionMs: number;
-}
 
 /** A peer dials every 100 ms, but one that has lost its connections in silence first has to notice that. */
 const electionTimeoutsMax = 10;
 
-/** Listens until a member of the cluster has called, which it checks after each election timeout. The URLs are only hints. */
-export async function urlsOfDiallingPeers(
-  { clock, network }: Pick<Env, "clock" | "network">,
-  { listenUrls, clusterId, electionMs }: DiallingOptions,
-): Promise<readonly string[]> {
-  const callers = new Callers(clock, Number.POSITIVE_INFINITY, "");
-  const note = (request: ServedRequest): void => {
-    if (clusterId !== undefined && request.headers["x-etcd-cluster-id"] === hexId(clusterId))
-      callers.noteDial(request.headers);
-    request.respond(503, { "content-type": "text/plain; charset=utf-8", connection: "close" }, "it is starting\n");
-  };
-  const listeners: Listener[] = [];
-  try {
-    for (const url of listenUrls) listeners.push(await network.serve(url, note));
-    for (let i = 0; i < electionTimeoutsMax && callers.urls.length === 0; i++) await sleep(clock, electionMs);
-    return callers.urls;
-  } finally {
-    await Promise.all(listeners.map((listener) => listener.close()));
+export class DiallingPeers {
+  /** A bound port cannot be served again once it is closed, so the member takes this one over. */
+  readonly port: SharedPeerPort;
+  readonly #clock: Clock;
+  readonly #callers: Callers;
+
+  constructor({ clock, network }: Pick<Env, "clock" | "network">, clusterId: bigint | undefined) {
+    this.#clock = clock;
+    this.#callers = new Callers(clock, Number.POSITIVE_INFINITY, "");
+    this.port = new SharedPeerPort(network, {
+      serveJoin: (request) => request.respond(404, {}, "404 page not found\n"),
+      refuse: ({ headers }) => {
+        if (clusterId !== undefined && headers["x-etcd-cluster-id"] === hexId(clusterId))
+          this.#callers.noteDial(headers);
+        return "it is starting";
+      },
+      observe: () => {},
+    });
+  }
+
+  /** Listens until a member of the cluster has called, which it checks after each election timeout. The URLs are only hints. */
+  async urls(listenUrls: readonly string[], electionMs: number): Promise<readonly string[]> {
+    for (const url of listenUrls) await this.port.listen(url);
+    for (let i = 0; i < electionTimeoutsMax && this.#callers.urls.length === 0; i++)
+      await sleep(this.#clock, electionMs);
+    return this.#callers.urls;
   }
 }

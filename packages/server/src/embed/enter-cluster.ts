@@ -6,7 +6,7 @@ import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import { hexId } from "../peers/identity.js";
 import { type AssembledMember, type AssemblyOptions, assembleMember } from "./assembly.js";
-import { urlsOfDiallingPeers } from "./dialling-peers.js";
+import { DiallingPeers } from "./dialling-peers.js";
 
 export interface EntryOptions extends AssemblyOptions {
   /** The peer port listens at these URLs. */
@@ -23,13 +23,7 @@ export interface EnteredMember extends AssembledMember {
 }
 
 export async function enterCluster(env: Env, config: MemberConfig, options: EntryOptions): Promise<EnteredMember> {
-  if (config.join === undefined) {
-    const orphan = await findOrphanedLog(env, config);
-    const dialling = { listenUrls: options.listenUrls, clusterId: orphan?.clusterId, electionMs: config.electionMs };
-    if (orphan !== undefined) await checkOrphanedLog(env, config, orphan, () => urlsOfDiallingPeers(env, dialling));
-    await options.restore(config);
-    return assembleMember(env, config, options);
-  }
+  if (config.join === undefined) return enterWithoutJoin(env, config, options);
   const autoMembership = await AutoMembership.create(env, config, config.join, options.metrics);
   const removed = (): void => autoMembership.noteRemoval();
   const assembled = await autoMembership.open({
@@ -43,4 +37,19 @@ export async function enterCluster(env: Env, config: MemberConfig, options: Entr
     },
   });
   return { ...assembled, autoMembership };
+}
+
+async function enterWithoutJoin(env: Env, config: MemberConfig, options: EntryOptions): Promise<AssembledMember> {
+  const orphan = await findOrphanedLog(env, config);
+  const peers = orphan && new DiallingPeers(env, orphan.clusterId);
+  try {
+    if (orphan !== undefined && peers !== undefined) {
+      await checkOrphanedLog(env, config, orphan, () => peers.urls(options.listenUrls, config.electionMs));
+    }
+    await options.restore(config);
+    return await assembleMember(peers === undefined ? env : { ...env, network: peers.port.network }, config, options);
+  } catch (error) {
+    await peers?.port.close();
+    throw error;
+  }
 }
