@@ -1,5 +1,6 @@
 /** What the client publishes on its tracing channel, against our member and Go etcd. */
 
+import { AsyncLocalStorage } from "node:async_hooks";
 import { tracingChannel } from "node:diagnostics_channel";
 import { inspect } from "node:util";
 import { connect, EtcdClient, nodeClock, SocketTransport } from "@etcd-ts/client";
@@ -11,7 +12,7 @@ function record() {
   const calls = new Map();
   const names = ["start", "end", "asyncStart", "asyncEnd", "error"];
   const note = (name) => (call) => {
-    if (name === "start") Object.assign(call.headers, { traceparent: "ours" });
+    if (name === "start") Object.assign(call.headers, { traceparent: "ours", tracestate: undefined });
     calls.set(call, [...(calls.get(call) ?? []), name]);
   };
   const subscribers = Object.fromEntries(names.map((name) => [name, note(name)]));
@@ -30,6 +31,18 @@ describe(`tracing with ${subject.name}`, () => {
     server = await subject.start();
   });
   afterAll(() => server?.close());
+
+  it("a view's calls are not part of the request that has opened it", async () => {
+    const request = new AsyncLocalStorage();
+    const stores = [];
+    const onStart = () => stores.push(request.getStore());
+    const { start } = tracingChannel("etcd-ts:call");
+    start.subscribe(onStart);
+    onTestFinished(() => void start.unsubscribe(onStart));
+    await using etcd = connect(server.endpoint, { timeoutMs: 0 });
+    await request.run("request", () => etcd.keyspace("view/").view());
+    expect(new Set(stores)).toEqual(new Set([undefined]));
+  });
 
   it("publishes calls, logins and failures, without keys, values or credentials", async () => {
     const { calls, lines } = record();

@@ -16,11 +16,12 @@ describe(`competing updates with ${subject.name}`, () => {
   });
   afterAll(() => server?.close());
 
-  /** `attemptMs` replaces the time that an attempt may hold up the others. */
+  /** `attemptMs` replaces the times that an attempt may hold up the others. They are constant, because the clock stands still. */
   function counters(attemptMs) {
-    const setTimer = (delayMs, callback) => nodeClock.setTimer(delayMs === 250 ? attemptMs : delayMs, callback);
+    const setTimer = (delayMs, callback) =>
+      nodeClock.setTimer(delayMs === 20 || delayMs === 250 ? attemptMs : delayMs, callback);
     const transport = new SocketTransport({ endpoints: [server.endpoint], clock: nodeClock, dialTimeoutMs: 60_000 });
-    const etcd = new Etcd(new EtcdClient({ transport, clock: { ...nodeClock, setTimer }, timeoutMs: 0 }));
+    const etcd = new Etcd(new EtcdClient({ transport, clock: { ...nodeClock, setTimer, now: () => 0 }, timeoutMs: 0 }));
     onTestFinished(() => etcd.close());
     const prefix = `${count++}/`;
     return { etcd, keys: () => etcd.keyspace(prefix, json()) };
@@ -39,7 +40,7 @@ describe(`competing updates with ${subject.name}`, () => {
     });
   }
 
-  it("100 calls make at most 200 attempts, also when some throw", async () => {
+  it("100 calls make at most 250 attempts, also when some throw", async () => {
     const { keys } = counters(Number.POSITIVE_INFINITY);
     let attempts = 0;
     const results = await times(100, (_, index) => {
@@ -54,7 +55,7 @@ describe(`competing updates with ${subject.name}`, () => {
         .catch(({ message }) => message);
     });
     expect((await keys().get("a")).value).toBe(results.filter((result) => result !== "mine").length);
-    expect(attempts).toBeLessThanOrEqual(200);
+    expect(attempts).toBeLessThanOrEqual(250);
   });
 
   it("a callback that hangs holds up no other call", async () => {
@@ -65,24 +66,45 @@ describe(`competing updates with ${subject.name}`, () => {
     expect((await keys.get("a")).value).toBe(5);
   });
 
+  /** Its first attempt conflicts, so its second has to wait. */
+  function afterConflict(keys, change) {
+    let attempts = 0;
+    return async (value) => (attempts++ === 0 ? (await keys.put("a", 0)).value : change(value));
+  }
+
+  it("a first attempt never waits", async () => {
+    const keys = counters(Number.POSITIVE_INFINITY).keys();
+    await hang(keys);
+    expect((await keys.update("a", increment)).value).toBe(1);
+  });
+
+  it("retries that write nothing do not take turns", async () => {
+    const keys = counters(Number.POSITIVE_INFINITY).keys();
+    let [running, runningMax] = [0, 0];
+    const keep = async () => {
+      runningMax = Math.max(runningMax, ++running);
+      await keys.get("a");
+      running--;
+    };
+    await times(60, () => keys.update("a", (value) => (value === undefined ? 1 : keep())));
+    expect(runningMax).toBeGreaterThan(1);
+  });
+
   it("a waiting call keeps its deadline and its signal, and ends with the client", async () => {
     const { etcd, keys } = counters(Number.POSITIVE_INFINITY);
     await hang(keys());
     const aborting = new AbortController();
+    const update = (options) => keys().update("a", afterConflict(keys(), increment), options);
     const [aborted, closed] = [{ signal: aborting.signal }, {}].map((options) =>
-      keys()
-        .update("a", increment, options)
-        .catch((error) => error),
+      update(options).catch((error) => error),
     );
     aborting.abort();
     expect(await aborted).toBe(aborting.signal.reason);
-    // The clock stands still, so the deadline cannot pass, and only its timers run.
-    etcd.client.clock.now = () => 0;
     const { setTimer } = etcd.client.clock;
     etcd.client.clock.setTimer = (delayMs, callback) => setTimer(delayMs === 500_000 ? 0 : delayMs, callback);
-    expect((await keys().update("a", increment, { timeoutMs: 1_000_000 })).value).toBe(1);
+    expect((await update({ timeoutMs: 1_000_000 })).value).toBe(1);
     etcd.close();
-    expect(await closed).toMatchObject({ code: 1, outcome: "notDone" });
+    expect(await closed).toMatchObject({ code: 1 });
   });
 
   it("callbacks can update their own key and each other's", async () => {

@@ -76,5 +76,5 @@ export function tracedStream(
 /** A header that the program has set for this call takes precedence. */
 function withHeaders(own: MetadataEntries, headers: TracedCall["headers"]): MetadataEntries {
   const isFree = (name: string): boolean => !own.some(([taken]) => taken.toLowerCase() === name.toLowerCase());
-  return [...own, ...Object.entries(headers).filter(([name]) => isFree(name))];
+  return [...own, ...Object.entries(headers).filter(([name, value]) => typeof value === "string" && isFree(name))];
 }

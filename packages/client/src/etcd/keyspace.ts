@@ -190,7 +190,7 @@ export class Keyspace<T, Input = T> {
   /**
    * Writes what `change` makes of the current value, and starts again when somebody else wrote the key meanwhile, so `change`
    * may run several times. When it returns undefined, nothing is written, even if it has changed its argument. The key keeps its
-   * lease, unless the options give one. Resolves with the stored entry. Competing calls of one client run one at a time.
+   * lease, unless the options give one. Resolves with the stored entry. The retries of one client take turns.
    */
   update(
     key: string,
@@ -215,18 +215,20 @@ export class Keyspace<T, Input = T> {
     const queue = new UpdateQueue(this.#client, name);
     return bounded(clock, wait, async (bounds) => {
       for (let conflicts = 0; conflicts < conflictsMax; conflicts++) {
-        if (conflicts > 0 || queue.isInUse) await queue.enter(bounds.signal, call.timeoutMs);
+        if (conflicts > 0) await queue.enter(bounds.signal, call.timeoutMs);
+        let triedToWrite = false;
         try {
           const [kv] = (await beforeWrite(this.#client.kv.get(name, call), call)).kvs;
           // The callback gets a copy of its own, because it may change it.
           const copy = this.#decode(kv && { ...kv, value: kv.value.slice() });
-          const value = await bounds.race(Promise.resolve(change(copy?.value)));
+          const value = await queue.runCallback(() => bounds.race(Promise.resolve(change(copy?.value))));
           if (value === undefined) return this.#decode(kv);
+          triedToWrite = true;
           const lease = ttl === undefined ? (given ?? kv?.lease) : undefined;
           const written = await this.put(key, value, { ...call, ifRevision: kv?.modRevision ?? 0, lease, ttl });
           if (written !== undefined) return written;
         } finally {
-          queue.leave();
+          queue.leave({ triedToWrite });
         }
         await this.#client.sleep(Math.min(conflictPauseMsMax, 2 ** conflicts) * clock.random(), bounds.signal);
       }

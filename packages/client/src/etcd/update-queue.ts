@@ -1,52 +1,93 @@
 /**
- * Lets the updates of one client that compete for a key make their attempts one at a time. The transaction's condition keeps
- * them correct, and the queue only saves attempts. So a call may always leave it, and no callback can block another call.
+ * Lets the retries of one client's updates of a key take turns. The transaction's condition keeps them correct, and the queue
+ * only saves attempts. So a first attempt never waits, and an attempt that takes much longer than its call's last one loses its turn.
  */
 
 import type { EtcdClient } from "../client.js";
+import type { Timer } from "../transport.js";
 
-/** After this time the next attempt begins anyway. The callback may hang, or wait for an update that is behind it. */
-const attemptMsMax = 250;
-/** A call that has waited for this many overlong attempts does without the queue from then on. */
+/** A callback may take twice as long as the last time, and this much more. It may hang, or wait for an update that is behind it. */
+const callbackSlackMs = 20;
+const callbackMsMax = 250;
+/** Likewise for the whole attempt, whose member may have stopped responding. */
+const attemptSlackMs = 250;
+/** A call that has waited for this many overlong attempts in a row does without the queue from then on. */
 const overrunsMax = 4;
 
 interface Waiter {
-  /** Called when an attempt ahead of it has taken too long. */
-  onOverrun(): void;
-  /** Called when it is the first in the queue. */
+  /** How long its callback took the last time. */
+  readonly callbackMs: number;
+  /** Called when an attempt ahead of it has ended its turn. */
+  onTurnEnd(wasOverlong: boolean): void;
   onFirst(): void;
+  /** Lets it try without a turn. */
+  release(): void;
 }
 
-/** The waiters by key, in order. A key is listed while an attempt from its queue runs. */
+/** The waiters by key. A key is listed while an attempt has the turn. */
 const queuesOf: WeakMap<EtcdClient, Map<string, Set<Waiter>>> = new WeakMap();
 
 /** The place of one call of `update` among the others for its key. */
 export class UpdateQueue {
   readonly #client: EtcdClient;
   readonly #key: string;
-  readonly #queues: Map<string, Set<Waiter>>;
   #overruns = 0;
-  /** It is set while this call's attempt holds up the queue. */
-  #attempt: AbortController | undefined;
+  #isRetry = false;
+  #attemptBeganMs: number;
+  #attemptMs = 0;
+  #callbackMs = 0;
+  /** It is set while this call's attempt has the turn. */
+  #turn: { readonly ended: AbortController; isOverlong: boolean } | undefined;
 
+  /** The first attempt begins now. */
   constructor(client: EtcdClient, key: string) {
     this.#client = client;
     this.#key = key;
-    this.#queues = queuesOf.get(client) ?? new Map();
-    queuesOf.set(client, this.#queues);
+    this.#attemptBeganMs = client.clock.now();
   }
 
-  /** Whether updates of the key are competing. A new call then queues too, or new calls could starve those that wait. */
-  get isInUse(): boolean {
-    return this.#queues.has(this.#key);
-  }
-
-  /** Resolves when the call may make an attempt: at the latest after half of its remaining time, or when the signal is aborted. */
+  /** Resolves when the call may try again: at the latest after half of its remaining time, or when the signal is aborted. */
   async enter(signal: AbortSignal, remainingMs: number | undefined): Promise<void> {
-    if (this.#overruns >= overrunsMax || signal.aborted) return;
-    const queue = this.#queues.get(this.#key);
-    if (queue === undefined) return this.#begin(new Set());
-    await new Promise<void>((resolve) => {
+    this.#isRetry = true;
+    if (this.#overruns < overrunsMax && !signal.aborted) {
+      const queue = queuesOf.get(this.#client)?.get(this.#key);
+      if (queue === undefined) this.#begin(new Set());
+      else await this.#wait(queue, signal, remainingMs);
+    }
+    this.#attemptBeganMs = this.#client.clock.now();
+  }
+
+  async runCallback<Result>(callback: () => Promise<Result>): Promise<Result> {
+    const { clock } = this.#client;
+    const beganMs = clock.now();
+    const turn = this.#turn;
+    const limitMs = Math.min(callbackMsMax, 2 * this.#callbackMs + callbackSlackMs);
+    const timer: Timer | undefined = turn && clock.setTimer(limitMs, () => turn.ended.abort());
+    try {
+      return await callback();
+    } finally {
+      timer?.cancel();
+      this.#callbackMs = clock.now() - beganMs;
+    }
+  }
+
+  /** The attempt is over. */
+  leave({ triedToWrite }: { readonly triedToWrite: boolean }): void {
+    this.#attemptMs = this.#client.clock.now() - this.#attemptBeganMs;
+    // Retries that find nothing to write do not compete, so each of them lets two others begin.
+    if (this.#isRetry && !triedToWrite) {
+      const [first, second] = queuesOf.get(this.#client)?.get(this.#key) ?? [];
+      first?.release();
+      if (this.#turn === undefined) second?.release();
+    }
+    if (this.#turn === undefined) return;
+    this.#turn.isOverlong = false;
+    this.#turn.ended.abort();
+    this.#turn = undefined;
+  }
+
+  #wait(queue: Set<Waiter>, signal: AbortSignal, remainingMs: number | undefined): Promise<void> {
+    return new Promise((resolve) => {
       const stop = (): void => {
         queue.delete(waiter);
         timer?.cancel();
@@ -54,9 +95,12 @@ export class UpdateQueue {
         resolve();
       };
       const waiter: Waiter = {
-        onOverrun: () => {
-          if (++this.#overruns >= overrunsMax) stop();
+        callbackMs: this.#callbackMs,
+        onTurnEnd: (wasOverlong) => {
+          this.#overruns = wasOverlong ? this.#overruns + 1 : 0;
+          if (this.#overruns >= overrunsMax) stop();
         },
+        release: stop,
         onFirst: () => {
           stop();
           this.#begin(queue);
@@ -68,24 +112,18 @@ export class UpdateQueue {
     });
   }
 
-  /** The attempt is over. */
-  leave(): void {
-    this.#attempt?.abort();
-    this.#attempt = undefined;
-  }
-
   #begin(queue: Set<Waiter>): void {
-    this.#queues.set(this.#key, queue);
-    this.#attempt = new AbortController();
-    const { signal } = this.#attempt;
+    const queues = queuesOf.get(this.#client) ?? new Map<string, Set<Waiter>>();
+    queuesOf.set(this.#client, queues.set(this.#key, queue));
+    const turn = { ended: new AbortController(), isOverlong: true };
+    this.#turn = turn;
     // This pause keeps the process alive for the waiters, and ends when the client is closed.
-    void this.#client.sleep(attemptMsMax, signal).then(() => {
-      if (!signal.aborted) {
-        this.#overruns = overrunsMax;
-        for (const waiter of queue) waiter.onOverrun();
-      }
-      const [next] = queue;
-      if (next === undefined) this.#queues.delete(this.#key);
+    void this.#client.sleep(2 * this.#attemptMs + attemptSlackMs, turn.ended.signal).then(() => {
+      for (const waiter of queue) waiter.onTurnEnd(turn.isOverlong);
+      // The quickest callback goes first, because it would also win without the queue.
+      let next: Waiter | undefined;
+      for (const waiter of queue) if (next === undefined || waiter.callbackMs + 1 < next.callbackMs) next = waiter;
+      if (next === undefined) queues.delete(this.#key);
       else next.onFirst();
     });
   }

@@ -5,6 +5,7 @@
  * of other keys send no event, so the view learns of their revisions from progress requests.
  */
 
+import { AsyncResource } from "node:async_hooks";
 import type { KeyValue } from "@etcd-ts/api/mvccpb";
 import { Bounds, bounded, type Wait } from "../bounds.js";
 import type { CallOptions } from "../caller.js";
@@ -55,11 +56,14 @@ interface Viewed<T> {
 /** The pause between two confirmations, and after a refusal. */
 const confirmationMs = 5_000;
 
+/** A view outlives the request that opens it, so its calls must not become part of that request's trace. */
+const ownContext = new AsyncResource("EtcdView");
+
 /** `call` limits only the wait for the first state. */
 export async function openView<T>(client: EtcdClient, viewed: Viewed<T>, call: CallOptions): Promise<View<T>> {
   const view = new WatchedView(client, viewed, sharedMetadata(call.metadata));
   try {
-    await boundedInScope(client, call, (bounds) => bounds.race(view.start()));
+    await boundedInScope(client, call, (bounds) => bounds.race(ownContext.runInAsyncScope(() => view.start())));
     return view;
   } catch (error) {
     view.close();
