@@ -41,6 +41,8 @@ const transferContext = Uint8Array.from("CampaignTransfer", (letter) => letter.c
 
 /** Bytes of entries read at once when looking for configuration changes. */
 const scanPageSize = 1 << 20;
+/** A probe may be rejected, and each heartbeat response repeats it, so a thrifty leader sends a larger one without entries. */
+const probeBytesMax = 4096;
 /** Election timeouts without a leader after which a node that avoids leadership campaigns all the same. */
 const lastResortTimeouts = 10;
 
@@ -184,6 +186,12 @@ export class Raft {
     const entries = mayCarry ? this.log.entriesFrom(to.next, this.config.maxSizePerMessage) : [];
     if (!evenIfEmpty && (entries === "compacted" || entries.length === 0)) return false;
     if (entries === "compacted") return this.#maybeSendSnapshot(to);
+    if (this.config.thrifty && to.state === "probe" && payloadsSize(entries) > probeBytesMax) {
+      // Without a commit index it always gets a response.
+      this.messages.push(appMessage({ from: this.id, term: this.term }, to.id, prevIndex, prevTerm, [], 0));
+      to.flowPaused = true;
+      return true;
+    }
     const committed = to.commitToSend(this.log.committed);
     this.messages.push(appMessage({ from: this.id, term: this.term }, to.id, prevIndex, prevTerm, entries, committed));
     to.sentEntries(entries.length, payloadsSize(entries));

@@ -97,3 +97,13 @@ test("a follower whose commits are held gets entries at once, and the commit ind
   leader.node.sendHeld(2n);
   expect(leader.work()).toMatchObject([{ entries: [], commit: 3 }]);
 });
+
+test("large entries are sent once, after a probe without them has been acknowledged", () => {
+  const leader = leaderOf(2);
+  leader.node.reportUnreachable(2n);
+  leader.node.propose(new Uint8Array(5000));
+  const probes = [...leader.work(), ...leader.receive(heartbeatResp), ...leader.receive(heartbeatResp)];
+  expect(probes).toMatchObject(Array(3).fill({ type: app, index: 1, entries: [], commit: 0 }));
+  expect(leader.receive(appResp, { index: 1 })).toMatchObject([{ entries: [{ index: 2 }] }]);
+  expect(leader.receive(appResp, { index: 1 })).toEqual([]);
+});
