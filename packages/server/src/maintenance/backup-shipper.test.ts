@@ -4,6 +4,8 @@ import { FakeClock } from "../peers/testing/fake-clock.js";
 import { FakeLogger } from "../peers/testing/fake-network.js";
 import { BackupShipper } from "./backup-shipper.js";
 
+const upToDate = { appliedIndex: 1, raftStatus: () => ({ hardState: { commit: 1 } }) };
+
 test.each([-600_000, 600_000])("the lag ignores a step of the clock by %i ms", (stepMs) => {
   let [now, offsetMs, tick, listener] = [0, 1e12, undefined, undefined];
   const clock = {
@@ -19,7 +21,7 @@ test.each([-600_000, 600_000])("the lag ignores a step of the clock by %i ms", (
     return { start: () => {} };
   };
   new BackupShipper({
-    member: { clock, logger: new FakeLogger(), metrics, isLeader: true, onLeaderChange: () => {} },
+    member: { ...upToDate, clock, logger: new FakeLogger(), metrics, isLeader: true, onLeaderChange: () => {} },
     create,
   }).start();
   now = 5000;
@@ -37,7 +39,10 @@ test.each([
 ])("the lags that %s logs", async (_, { isLeader, uploads, fails }, expected) => {
   const [clock, log, metrics] = [new FakeClock(), vi.fn(), new MemberMetrics({ extensive: false })];
   const create = vi.fn(() => ({ start() {} }));
-  new BackupShipper({ member: { clock, logger: { log }, metrics, isLeader, onLeaderChange() {} }, create }).start();
+  new BackupShipper({
+    member: { ...upToDate, clock, logger: { log }, metrics, isLeader, onLeaderChange() {} },
+    create,
+  }).start();
   for (let second = 0; second < 150; second++) {
     await clock.advance(1000);
     if (fails) create.mock.calls[0][0].failed(new Error("EIO"));
@@ -50,7 +55,14 @@ test.each([
 
 test("a member stops although its last shipment and the closing of the store fail", async () => {
   const metrics = new MemberMetrics({ extensive: false });
-  const member = { clock: new FakeClock(), logger: new FakeLogger(), metrics, isLeader: true, onLeaderChange() {} };
+  const member = {
+    ...upToDate,
+    clock: new FakeClock(),
+    logger: new FakeLogger(),
+    metrics,
+    isLeader: true,
+    onLeaderChange() {},
+  };
   const fail = () => Promise.reject(new Error("EIO"));
   const shipper = new BackupShipper({ member, create: () => ({ start() {}, finish: fail }), close: fail });
   shipper.start();
@@ -70,7 +82,14 @@ test.each([
   ["secret", undefined],
 ])("the report has only the code of a failure, until the backup has caught up: %s", (error, errorCode) => {
   const metrics = new MemberMetrics({ extensive: false });
-  const member = { clock: new FakeClock(), logger: new FakeLogger(), metrics, isLeader: true, onLeaderChange() {} };
+  const member = {
+    ...upToDate,
+    clock: new FakeClock(),
+    logger: new FakeLogger(),
+    metrics,
+    isLeader: true,
+    onLeaderChange() {},
+  };
   const create = vi.fn(() => ({ start() {} }));
   new BackupShipper({ member, create }).start();
   const [[listener]] = create.mock.calls;
@@ -80,4 +99,23 @@ test.each([
   listener.doubted(undefined);
   listener.caughtUp(1000, 7);
   expect(metrics.backupState).toEqual({ kind: "continuous", isFailing: false });
+});
+
+test("the lag counts from the commit of what the leader has not applied", async () => {
+  const [clock, metrics] = [new FakeClock(), new MemberMetrics({ extensive: false })];
+  const hardState = { commit: 1 };
+  const member = { clock, logger: new FakeLogger(), metrics, isLeader: true, onLeaderChange() {}, appliedIndex: 1 };
+  const create = vi.fn(() => ({ start() {} }));
+  new BackupShipper({ member: Object.assign(member, { raftStatus: () => ({ hardState }) }), create }).start();
+  const shipAfterASecond = async () => {
+    hardState.commit++;
+    await clock.advance(1000);
+    create.mock.calls[0][0].caughtUp(1000, 7, 300);
+    return metrics.backup.lagSeconds;
+  };
+  for (let second = 0; second < 17; second++) await shipAfterASecond();
+  expect(await shipAfterASecond()).toBe(17.3);
+  member.appliedIndex = 100;
+  await shipAfterASecond();
+  expect(await shipAfterASecond()).toBe(0.3);
 });

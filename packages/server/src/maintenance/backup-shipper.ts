@@ -2,6 +2,7 @@
 
 import type { BackupView } from "@etcd-ts/api/internal";
 import type { ContinuousBackup, ContinuousListener } from "@etcd-ts/backup";
+import { Backlog } from "../consensus/backlog.js";
 import type { Clock, Logger, Timer } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { backupErrorCode } from "./backup-error-code.js";
@@ -12,6 +13,8 @@ export interface ShipperPorts {
     readonly logger: Logger;
     readonly metrics: MemberMetrics;
     readonly isLeader: boolean;
+    readonly appliedIndex: number;
+    raftStatus(): { readonly hardState: { readonly commit: number } };
     onLeaderChange(listener: () => void): () => void;
   };
   /** Called for each period of leadership, after the backup of the last one has been closed. */
@@ -43,6 +46,10 @@ export class BackupShipper {
   #timer: Timer | undefined;
   /** The monotonic time since which this member leads and has changes that the store may lack. */
   #behindSince: number | undefined;
+  /** A backup has only what the member has applied, and the other members may have acknowledged more. */
+  readonly #unapplied = new Backlog();
+  /** The longest that a committed entry was seen to wait for apply since the last shipment. */
+  #applyLagMsMax = 0;
   #isInDoubt = false;
   #obstacle: BackupView["obstacle"];
   #errorCode: string | undefined;
@@ -96,6 +103,8 @@ export class BackupShipper {
     const { isLeader, clock, metrics } = this.#ports.member;
     const shouldShip = isLeader && !this.#isStopped;
     const now = clock.now();
+    if (shouldShip) this.#sampleApplyLag();
+    else this.#applyLagMsMax = 0;
     this.#behindSince = shouldShip ? (this.#behindSince ?? now) : undefined;
     metrics.backup.lagSeconds = Math.max(0, now - (this.#behindSince ?? now)) / 1000;
     this.#isInDoubt &&= shouldShip;
@@ -124,6 +133,12 @@ export class BackupShipper {
       });
   }
 
+  #sampleApplyLag(): void {
+    const { member } = this.#ports;
+    const ends = { last: member.raftStatus().hardState.commit, finished: member.appliedIndex };
+    this.#applyLagMsMax = Math.max(this.#applyLagMsMax, this.#unapplied.sample(ends, member.clock.now()));
+  }
+
   #listener(): ContinuousListener {
     const { clock, logger, metrics } = this.#ports.member;
     return {
@@ -134,7 +149,9 @@ export class BackupShipper {
         if (reason !== undefined) logger.log("warn", message, { history, reason });
       },
       caughtUp: (timeMs, revision, ageMs = 0) => {
-        if (this.#behindSince !== undefined) this.#behindSince = clock.now() - ageMs;
+        this.#sampleApplyLag();
+        if (this.#behindSince !== undefined) this.#behindSince = clock.now() - ageMs - this.#applyLagMsMax;
+        this.#applyLagMsMax = 0;
         metrics.backup.lastSuccessSeconds = Math.floor(timeMs / 1000);
         metrics.backup.revision = revision;
         if (!this.#isInDoubt) this.#errorCode = undefined;
