@@ -466,6 +466,11 @@ export class RawNode {
     return this.#raft.log.lastIndex();
   }
 
+  /** @internal Of the last entry that is durable on this node. */
+  get stableIndex(): number {
+    return this.#raft.log.unstable.offset - 1;
+  }
+
   /** @internal All entries after `index`, which is at most `lastIndex`. */
   entriesAfter(index: number): readonly Entry[] | "compacted" {
     return this.#raft.log.slice(index + 1, this.lastIndex + 1, noLimit);

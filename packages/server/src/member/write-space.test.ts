@@ -9,7 +9,7 @@ function member({ roomBytes = 2000 * megabyte, walBytesMax = 1000 * megabyte, is
   const deferred: (() => void)[] = [];
   const clock = { now: () => 0, defer: (work) => void deferred.push(work) };
   const state = { roomBytes, isLeader, appliedIndex: 0, commit: () => {} };
-  const log = { lastIndex: 0 };
+  const log = { lastIndex: 0, stableIndex: Number.POSITIVE_INFINITY };
   const sizes: number[] = [];
   const whenDurableForWriters = () => new Promise<void>((resolve) => (state.commit = resolve));
   const backend = { bufferedBytes: 0, durableIndex: 0, whenDurableForWriters };
@@ -27,7 +27,7 @@ function member({ roomBytes = 2000 * megabyte, walBytesMax = 1000 * megabyte, is
   });
   space.tick();
   return {
-    ...{ state, backend, queue, space },
+    ...{ state, backend, queue, space, log },
     forward(count, length = megabyte) {
       for (let i = 0; i < count; i++) space.receive({ from: 2n, entries: [{ data: { length } }] } as never);
     },
@@ -111,4 +111,17 @@ test("forwarded writes that have timed out are dropped, and later ones do not qu
   forward(1, 5000);
   forward(1, 40);
   expect(await appended()).toEqual([megabyte, megabyte, 5000, 40]);
+});
+
+test("a leader takes forwarded writes only as fast as its WAL stores them", async () => {
+  const { forward, appended, log, state, space } = member();
+  log.stableIndex = 0;
+  forward(50);
+  expect(await appended()).toHaveLength(9);
+  [log.stableIndex, state.appliedIndex] = [4, 2];
+  space.applied();
+  expect(await appended()).toHaveLength(13);
+  [log.stableIndex, state.appliedIndex] = [8, 8];
+  space.applied();
+  expect(await appended()).toHaveLength(17);
 });

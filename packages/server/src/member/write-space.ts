@@ -5,9 +5,13 @@
  *
  * The leader also counts and delays the proposals that other members forward, which may be Go members. To them that is a
  * slow link. A follower keeps to an equal share, because a Go leader delays nothing.
+ *
+ * Followers with faster disks commit entries without the leader, which would fall ever further behind. So forwarded
+ * proposals also wait while the leader's WAL has enough of them for its current write and the next one.
  */
 
 import type { Message } from "@etcd-ts/raft";
+import { writeBytesMax } from "../consensus/append-work.js";
 import type { Clock } from "../env.js";
 import { writes } from "../scheduler/limits.js";
 import type { WaitingWrite, WriteQueue } from "../scheduler/write-queue.js";
@@ -16,7 +20,7 @@ import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
 export interface WriteSpacePorts {
   readonly clock: Pick<Clock, "defer" | "now">;
   readonly queue: WriteQueue;
-  readonly log: { readonly lastIndex: number };
+  readonly log: { readonly lastIndex: number; readonly stableIndex: number };
   readonly walBytesMax: number;
   backend(): Pick<BufferedBackend, "bufferedBytes" | "durableIndex" | "whenDurableForWriters">;
   /** Whether so many bytes more would exceed a quota that this member enforces, with no alarm to refuse them. */
@@ -36,6 +40,8 @@ export class WriteSpace {
   /** The forwarded messages that are in the log and not applied, oldest first, each with the index of its last entry. */
   readonly #forwarded: { readonly index: number; readonly bytes: number }[] = [];
   #forwardedBytes = 0;
+  /** So many of `#forwarded` are known to be in the WAL, and have so many bytes. */
+  readonly #written = { count: 0, bytes: 0 };
   #waitingMessages = 0;
   #memberCount = 1;
   #awaitsCommit = false;
@@ -55,7 +61,7 @@ export class WriteSpace {
     if (uncountedBytes < writes.windowBytesMin) return false;
     // They get half of what is left, so that the next write fits too unless it is larger than all of them.
     if (exceedsQuota(2 * uncountedBytes)) this.#commit();
-    else if (unappliedBytes < walBytesMax / 2) return false;
+    else if (unappliedBytes < walBytesMax / 2 && !this.#isWalBehind()) return false;
     this.#hasDelayed = true;
     return true;
   }
@@ -86,6 +92,16 @@ export class WriteSpace {
     this.#memberCount = memberCount();
     // Another leader may replace the entries with fewer.
     this.#forget(isLeader() ? appliedIndex() : Number.POSITIVE_INFINITY);
+  }
+
+  #isWalBehind(): boolean {
+    const { stableIndex } = this.#ports.log;
+    const written = this.#written;
+    for (let next = this.#forwarded[written.count]; next !== undefined && next.index <= stableIndex; ) {
+      written.bytes += next.bytes;
+      next = this.#forwarded[++written.count];
+    }
+    return this.#forwardedBytes - written.bytes >= 2 * writeBytesMax;
   }
 
   /** Returns false if the queue is full. A message that times out in it is dropped, as its sender has timed out too. */
@@ -122,6 +138,9 @@ export class WriteSpace {
     for (let first = this.#forwarded[0]; first !== undefined && first.index <= index; first = this.#forwarded[0]) {
       this.#forwardedBytes -= first.bytes;
       this.#forwarded.shift();
+      if (this.#written.count === 0) continue;
+      this.#written.count--;
+      this.#written.bytes -= first.bytes;
     }
   }
 
