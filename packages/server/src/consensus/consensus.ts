@@ -17,6 +17,7 @@ import { AppliedWaits } from "./applied-waits.js";
 import { Applier, type ConfChangeOutcome } from "./applier.js";
 import { Campaigns } from "./campaigns.js";
 import { confChangesBetween } from "./conf-difference.js";
+import { HeartbeatStamps, unstamped } from "./heartbeat-stamps.js";
 import { LeaderRemoval } from "./leader-removal.js";
 import { LeaderSilence } from "./leader-silence.js";
 import { Leadership } from "./leadership.js";
@@ -58,6 +59,9 @@ export class Consensus {
   readonly #removal: LeaderRemoval;
   readonly #times: OperationTimes;
   readonly #timeline = new Timeline();
+  readonly #stamps: HeartbeatStamps;
+  /** The last term in which this member has taken up the duties of its leader. */
+  #ledTerm = 0;
   #committedIndex: number;
   #eventsBefore = 0;
   #leaderlessAtMs = Number.NEGATIVE_INFINITY;
@@ -68,6 +72,7 @@ export class Consensus {
     this.ids = new RequestIds(parts.memberId, parts.clock.wallTime(), parts.random);
     this.#times = new OperationTimes(parts.metrics);
     this.#committedIndex = parts.log.firstIndex() - 1;
+    this.#stamps = new HeartbeatStamps(parts.clock);
     this.#loop = this.#makeLoop();
     this.applier = this.#makeApplier();
     this.#reads = this.#makeReads();
@@ -218,8 +223,12 @@ export class Consensus {
     if (message.type === repeatType) return this.retries.repeatReceived(message);
     // Raft would mistake a message from a local target for a response of this member's own storage.
     if (isLocalTarget(message.from) || !this.#campaigns.failover.admits(message)) return;
-    if (message.type === MessageType.heartbeatResp) this.leadership.followerResponded(message);
-    else if (message.type === MessageType.prop) this.leadership.proposalForwarded();
+    if (message.type === MessageType.heartbeatResp) {
+      const { response, sentAtMs } = unstamped(message);
+      this.leadership.followerResponded(response, sentAtMs);
+      return this.#loop.step(response);
+    }
+    if (message.type === MessageType.prop) this.leadership.proposalForwarded();
     this.#removal.received(message);
     this.#loop.step(message);
     this.#silence.received(message);
@@ -324,7 +333,7 @@ export class Consensus {
           this.applier.enqueue(entries, applied);
         },
         snapshotPersisted: (snapshot, installed) => ports.install(snapshot, installed),
-        send: (messages) => ports.send(this.#campaigns.failover.marked(messages)),
+        send: (messages) => ports.send(this.#stamps.stamped(this.#campaigns.failover.marked(messages))),
         holdsProposals: () => this.#campaigns.failover.holdsProposals || this.#removal.isLeaving,
         isQuiet: () => heldMsMax > 0 && isQuiet(clients, quietAfterMs),
         bindsProposals: (leader) => ports.supportsRetries(leader) === true,
@@ -379,11 +388,7 @@ export class Consensus {
           ports.membershipChanged(effect);
           if (this.#removal.isRemoved) this.#campaigns.peerDisconnected(this.#parts.raft.lead);
         },
-        termBegan: () => {
-          ports.termBegan();
-          this.#reads.firstCommitInTerm();
-          this.leadership.termBegan();
-        },
+        termBegan: () => this.#termBegan(),
         progressed: (applied, appliedTerm, confState, bytes) => {
           this.#proposals.progressed(appliedTerm);
           this.#reads.applied(applied);
@@ -479,6 +484,9 @@ export class Consensus {
 
   #tick(idleMs: number): void {
     this.leadership.ticked(idleMs);
+    // The leader may have been suspended when it applied the first entry of its term.
+    if (this.leadership.isLeader && this.#ledTerm !== this.#loop.term && this.#hasWorkingLeader) this.#termBegan();
+    this.#stamps.ticked();
     // Reads tick first: if their round has timed out, the loop's tick then starts the next one.
     this.#reads.tick();
     this.#loop.tick();
@@ -491,6 +499,13 @@ export class Consensus {
     this.retries.tick(now);
     this.#retention.tick(now);
     this.#ports.ticked(now);
+  }
+
+  #termBegan(): void {
+    if (this.leadership.isLeader) this.#ledTerm = this.#loop.term;
+    this.#ports.termBegan();
+    this.#reads.firstCommitInTerm();
+    this.leadership.termBegan();
   }
 
   /** Whether a leader is known and stays a member, and an entry of its term has been applied. */

@@ -71,6 +71,10 @@ export class Leadership {
   #confirmedLateTicks = 0;
   /** When each follower last responded to a heartbeat of this term. */
   readonly #respondedAt = new Map<bigint, number>();
+  /** When the latest heartbeat of this term that each follower has responded to was sent. */
+  readonly #followedAt = new Map<bigint, number>();
+  /** The value of `leader` that the listeners were last told of. */
+  #announcedLeader = 0n;
   /** Until this time, the heartbeat responses that were last counted show that a quorum follows this member. */
   #quorumHeardUntil = Number.NEGATIVE_INFINITY;
   #successor: Successor | undefined;
@@ -223,16 +227,21 @@ export class Leadership {
     const previous = this.#softState;
     this.#softState = state;
     this.#respondedAt.clear();
+    this.#followedAt.clear();
     this.#quorumHeardUntil = Number.NEGATIVE_INFINITY;
-    const isLeader = this.isLeader;
-    if (!isLeader) lessor.demote();
+    if (!this.isLeader) lessor.demote();
     if (state.lead === previous.lead) return;
-    if (isLeader) this.#ledSince = clock.now();
+    if (this.#ports.loop.isLeader) this.#ledSince = clock.now();
     this.#lostLeader = previous.lead;
     if (state.lead === 0n) this.#lostLeaderAt = clock.now();
     else this.#leaderTerm = this.#ports.loop.term;
     logger.log("info", this.#reportedLeader(previous.lead, state.lead));
     if (state.lead !== 0n) this.#ports.leaderFound();
+    this.#announceLeader();
+  }
+
+  #announceLeader(): void {
+    this.#announcedLeader = this.leader;
     for (const listener of this.#leaderListeners) listener();
   }
 
@@ -254,11 +263,14 @@ export class Leadership {
     for (const listener of this.#termListeners) listener();
   }
 
-  /** A response to a heartbeat has arrived. */
-  followerResponded({ from, term }: Message): void {
+  /** A response to a heartbeat has arrived. `sentAtMs` is the heartbeat's stamp, if it had one. */
+  followerResponded({ from, term }: Message, sentAtMs: number | undefined): void {
     const { clock, loop, membership } = this.#ports;
     if (term !== loop.term) return;
-    if (this.#respondedAt.has(from) || membership.member(from) !== undefined) this.#respondedAt.set(from, clock.now());
+    if (!this.#respondedAt.has(from) && membership.member(from) === undefined) return;
+    const nowMs = clock.now();
+    this.#respondedAt.set(from, nowMs);
+    if (sentAtMs !== undefined && sentAtMs <= nowMs) this.#followedAt.set(from, sentAtMs);
   }
 
   /** Whether a follower or learner has responded to a heartbeat of this leader within an election timeout. */
@@ -270,6 +282,8 @@ export class Leadership {
   /** To be called at each tick; `idleMs` have passed since the one before. */
   ticked(idleMs: number): void {
     if (this.#isLate(idleMs)) this.#lateTicks++;
+    // A suspension begins and ends without a change in Raft.
+    if (this.leader !== this.#announcedLeader) this.#announceLeader();
     const successor = this.#successor;
     if (successor !== undefined && this.#ports.activeSince(successor.id) === undefined) successor.giveUp(successorGone);
     if (idleMs > 2 * this.#ports.heartbeatMs) this.#reportLateHeartbeats(idleMs);
@@ -299,13 +313,16 @@ export class Leadership {
     this.#confirmBy(this.#ports.askQuorum, done);
   }
 
-  /** Whether a quorum has responded within half an election timeout, which is well within what a successor adds to leases. */
+  /**
+   * Whether a quorum has responded to heartbeats that were sent within half an election timeout, which is well within what
+   * a successor adds to leases.
+   */
   #hearsQuorum(): boolean {
     const { memberId, clock, membership, electionTimeoutMs } = this.#ports;
     const now = clock.now();
     if (now < this.#quorumHeardUntil) return true;
     const never = -Number.MAX_VALUE;
-    const times = membership.voters().map(({ id }) => (id === memberId ? now : (this.#respondedAt.get(id) ?? never)));
+    const times = membership.voters().map(({ id }) => (id === memberId ? now : (this.#followedAt.get(id) ?? never)));
     const heardAt = times.sort((a, b) => b - a)[Math.floor(times.length / 2)] ?? never;
     this.#quorumHeardUntil = heardAt + electionTimeoutMs / 2;
     return now < this.#quorumHeardUntil;
