@@ -13,6 +13,7 @@ const usage = `usage: npm run sim -- [options]
   --seeds COUNT     run that many seeds, from --seed on
   --minutes M       run seeds, from --seed on, until that many minutes have passed
   --everything      runs with every feature on, and with what operators do
+  --mode MODE       one-faulty: a member keeps its fault, and the others must serve; all-slow: the leader must stay
   --seconds S       virtual seconds of each run's faults (default ${defaultSeconds})
   --workers N       how many runs at a time (default with --seeds and --minutes: one for each core)
   --until-failure   stop at the first run that fails
@@ -34,6 +35,7 @@ const { values } = parseArgs({
     minutes: { type: "string" },
     seconds: { type: "string" },
     everything: { type: "boolean", default: false },
+    mode: { type: "string" },
     workers: { type: "string" },
     /** Set by runner.ts when it starts this program as a worker. */
     worker: { type: "boolean", default: false },
@@ -75,7 +77,11 @@ async function main(): Promise<number> {
 }
 
 function parseOverrides(): Overrides {
-  const given: Overrides = { ...(values.everything ? { everything: true } : {}), ...JSON.parse(values.overrides) };
+  const given: Overrides = {
+    ...(values.everything ? { everything: true } : {}),
+    ...(values.mode === undefined ? {} : { mode: values.mode }),
+    ...JSON.parse(values.overrides),
+  };
   return values.seconds === undefined ? given : { ...given, seconds: Number(values.seconds) };
 }
 
@@ -183,7 +189,9 @@ function describeRun(result: RunResult, overrides: Overrides, wallMs: number): s
     .join("");
   const counts = `${events} events ${entries} entries ${responses} responses ${more}revision ${revision}`;
   const speed = `${(virtualMs / 1000).toFixed(0)} s in ${(wallMs / 1000).toFixed(1)} s`;
-  const lines = [`seed ${options.seed} ${outcome} ${speed} ${counts} trace ${traceHash.toString(16)}`];
+  const lines = [
+    `seed ${options.seed} ${outcome}${result.summary === undefined ? "" : ` (${result.summary})`} ${speed} ${counts} trace ${traceHash.toString(16)}`,
+  ];
   if (violation !== undefined) {
     lines.push(violation, describeOptions(options), `again: ${replayCommand(options.seed, overrides)}`);
   }

@@ -1,6 +1,7 @@
 /** What a run does, all drawn from its seed. */
 
 import { type IncidentKind, incidentKinds, possibleIncidents } from "./everything/guarantees.js";
+import { type LastingFault, memberFaults, slowConditions } from "./lasting/kinds.js";
 import { SimRandom } from "./random.js";
 
 /** Kinds of faults; a run has a random subset of them. */
@@ -54,13 +55,23 @@ const sureOperations: ReadonlySet<OperationKind> = new Set(["compact", "lease-bu
 const featureKinds = ["backup", "encryption", "maintenance", "sdk"] as const;
 export type Feature = (typeof featureKinds)[number];
 
+const modes = ["one-faulty", "all-slow"] as const;
+
 export interface SimOptions {
   readonly seed: number;
   /** Whether it is a run of everything/run.ts. Only `overrides` choose it, and only then are the next two drawn. */
   readonly everything?: boolean;
   readonly features?: readonly Feature[];
   readonly incidents?: readonly IncidentKind[];
-  /** Virtual seconds of the safety phase. */
+  /**
+   * Adds a phase with a fault that lasts, of one member or of all alike; see lasting/phase.ts. Only `overrides` choose it, and
+   * only then are the next two drawn.
+   */
+  readonly mode?: (typeof modes)[number];
+  readonly lasting?: LastingFault;
+  /** Whom the fault of one member strikes. */
+  readonly victim?: "leader" | "follower";
+  /** Virtual seconds of the safety phase, or with a `mode` those of the lasting fault. */
   readonly seconds: number;
   readonly members: 1 | 3 | 5;
   /** Whether the first members are restored from a snapshot. Only `overrides` choose it. */
@@ -82,6 +93,8 @@ export interface SimOptions {
   readonly faults: readonly FaultKind[];
   /** Whether members have to wait for a processor again and again, as beside many busy processes. */
   readonly starved: boolean;
+  /** Whether the members are told that they are short of CPU time, so that they work in longer slices. */
+  readonly isShortOfCpu: boolean;
   /** Virtual milliseconds between faults, on average. */
   readonly faultIntervalMs: number;
   readonly operations: readonly OperationKind[];
@@ -177,8 +190,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
   const isSure = faults.every((kind) => sureFaults.has(kind)) && operations.every((kind) => sureOperations.has(kind));
   const renewsRevoked = leases && isSure && draw("renewsRevoked").chance(0.9);
   const drawn: SimOptions = {
-    seed,
-    seconds: defaultSeconds,
+    ...{ seed, seconds: defaultSeconds },
     members: pick("members", [1, 3, 3, 3, 5] as const),
     replicas: overrides.replicas ?? pick("replicas", [0, 0, 0, 0, 1, 1, 2, 3]),
     clients: draw("clients").between(4, 16),
@@ -189,6 +201,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     keys: pick("keys", [3, 10, 40]),
     faults,
     starved: draw("starved").chance(0.15),
+    isShortOfCpu: draw("starved").chance(0.15) || draw("shortOfCpu").chance(0.1),
     faultIntervalMs: pick("faultInterval", [300, 1000, 3000]),
     operations,
     snapshotCount: pick("snapshotCount", [10, 50, 100, 1000, 10_000]),
@@ -230,7 +243,33 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     operationIntervalMs: pick("operationInterval", [200, 700, 2000]),
     only: undefined,
   };
-  return { ...drawn, ...(overrides.everything === true ? drawEverything(drawn) : drawSparing(drawn)), ...overrides };
+  return { ...drawn, ...drawVariant(drawn, overrides), ...overrides };
+}
+
+function drawVariant(drawn: SimOptions, overrides: Overrides): Overrides {
+  if (overrides.mode !== undefined) return drawLasting(drawn, overrides);
+  return overrides.everything === true ? drawEverything(drawn) : drawSparing(drawn);
+}
+
+/** What differs in a run with a lasting fault. The promises are made for the default timeouts and limits. */
+function drawLasting(drawn: SimOptions, { mode, lasting: chosen }: Overrides): Overrides {
+  const { pick } = drawsOf(drawn.seed);
+  const lasting = chosen ?? pick<LastingFault>("lasting", mode === "all-slow" ? slowConditions : memberFaults);
+  // The others leave something behind when they are healed.
+  const passing = drawn.faults.filter((kind) => !["damage", "clock-rate", laggingLeader].includes(kind));
+  return {
+    lasting,
+    victim: pick("victim", ["leader", "leader", "follower"] as const),
+    members: pick("lasting members", [3, 3, 5] as const),
+    faults: mode === "all-slow" ? [] : pick("lasting faults", [[], passing]),
+    ...{ operations: [], replicas: 0, retriers: 0, clients: 2, requestsPerSecond: 2, valueBytes: 0, priorities: [] },
+    ...{ heartbeatMs: 100, electionMs: 1000, preVote: true, heldMsMax: 10, applyUnitsPerTurn: 3000 },
+    ...{ messageBytesMax: 1 << 20, inflightMessagesMax: 512, segmentSizeBytes: 1 << 22, walBytesMax: 1e9 },
+    ...{ snapshotCount: 10_000, snapshotCatchupEntries: 5000, watchEventsMax: 16_384, clientBufferBytes: 64 * 1024 },
+    // A database that hangs holds up apply once this many operations wait.
+    ...{ backendBatchLimit: 20, backendBatchIntervalMs: 100, commitBytes: 1 << 23 },
+    ...{ users: false, starved: false, renewsRevoked: false, isShortOfCpu: lasting === "short-of-cpu" },
+  };
 }
 
 /** Some runs with replicas leave the voters alone. A run with everything on has an incident for that. */
@@ -247,11 +286,18 @@ export function sparesVoters({ replicas, faults, operations, starved, join }: Si
 
 /** Throws at an option that does not exist, and at values with which a run would check nothing. */
 export function checkOverrides(overrides: Overrides): void {
-  const known = drawOptions(1, { everything: true, restored: false });
+  const known = { ...drawOptions(1, { everything: true, restored: false }), ...drawOptions(1, { mode: "all-slow" }) };
   const unknown = Object.keys(overrides).find((name) => !Object.hasOwn(known, name));
   if (unknown !== undefined) throw new Error(`no option is named ${unknown}`);
   for (const name of ["seconds", "clients"] as const) {
     if (!((overrides[name] ?? 1) > 0)) throw new Error(`${name} must be a number above 0`);
+  }
+  const { mode, lasting, everything } = overrides;
+  if (mode !== undefined && !modes.includes(mode)) throw new Error(`mode must be ${modes.join(" or ")}`);
+  if (mode !== undefined && everything === true) throw new Error("a run with everything on has no mode");
+  const possible: readonly string[] = mode === undefined ? [] : mode === "all-slow" ? slowConditions : memberFaults;
+  if (lasting !== undefined && !possible.includes(lasting)) {
+    throw new Error(`lasting has no kind ${lasting} in this mode; there are ${possible.join(", ") || "none"}`);
   }
   const lists = {
     faults: [...faultKinds, ...chosenFaultKinds, laggingLeader],

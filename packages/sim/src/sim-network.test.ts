@@ -9,7 +9,7 @@ test.each([
 ])("a message that met the faults %o disturbs the network until %i ms", (faults, untilMs) => {
   const fabric = new SimNetworkFabric(new World(), { chance: () => true, fraction: () => 0.5, exponential: () => 1 });
   fabric.faults = { ...quietNetwork, ...faults };
-  fabric.carry({ isSilent: false }, () => fabric.deliver("a", "b", 0, () => {}));
+  fabric.carry({ isSilent: false }, { from: "a", to: "b", bytes: 1 }, () => fabric.deliver("a", "b", 0, () => {}));
   fabric.heal();
   expect(Math.round(fabric.disturbedUntil)).toBe(untilMs);
 });

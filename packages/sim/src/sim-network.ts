@@ -22,6 +22,7 @@ import type {
 } from "@etcd-ts/server/internal";
 import type { Incarnation } from "./incarnation.js";
 import { SimRandom } from "./random.js";
+import { type Piece, SimLinks, type Wire } from "./sim-links.js";
 import type { World } from "./world.js";
 
 export interface NetworkFaults {
@@ -46,10 +47,8 @@ interface Serving {
   readonly handler: (request: ServedRequest) => void;
 }
 
-/** One connection, as far as it may fall silent. */
-interface Wire {
-  isSilent: boolean;
-}
+/** The head of a request or a response. */
+const headBytes = 300;
 
 /** All machines' connections. Machines are known by the host part of their URLs. */
 export class SimNetworkFabric {
@@ -58,6 +57,7 @@ export class SimNetworkFabric {
   /** Until this time, held data may be on their way, or a silent connection may be unnoticed. Both outlast their fault. */
   disturbedUntil = 0;
   readonly world: World;
+  readonly links: SimLinks;
   readonly #random: SimRandom;
   /**
    * Nothing depends on probes of a peer's time: they draw apart, so that the rest of a run is what it is without them.
@@ -82,6 +82,7 @@ export class SimNetworkFabric {
   constructor(world: World, random: SimRandom) {
     this.world = world;
     this.#random = random;
+    this.links = new SimLinks(random);
   }
 
   /** Stops what goes from one machine to the other; the way back stays as it is. */
@@ -130,6 +131,7 @@ export class SimNetworkFabric {
   heal(): void {
     this.#cut.clear();
     this.#rejected.clear();
+    this.links.clear();
     const waiting = [...this.#waiting.values()].flat();
     this.#waiting.clear();
     for (const resend of waiting) resend();
@@ -176,14 +178,15 @@ export class SimNetworkFabric {
     return breakChance > 0 && random.chance(breakChance);
   }
 
-  /** Runs `send` unless nothing arrives over this connection any more. */
-  carry(wire: Wire, send: () => void): void {
+  /** Runs `send` unless nothing arrives over this connection any more. It gets the earliest time of arrival. */
+  carry(wire: Wire, piece: Piece, send: (notBefore: number) => void): void {
     const { silenceChance } = this.faults;
-    if (silenceChance > 0 && this.#random.chance(silenceChance)) {
+    const notBefore = wire.isSilent ? 0 : this.links.pass(wire, piece, this.world.now);
+    if ((silenceChance > 0 && this.#random.chance(silenceChance)) || notBefore === Number.POSITIVE_INFINITY) {
       wire.isSilent = true;
       this.disturbedUntil = Math.max(this.disturbedUntil, this.world.now + silenceNoticedMs);
     }
-    if (!wire.isSilent) send();
+    if (!wire.isSilent) send(notBefore);
   }
 
   #address(url: string): { readonly host: string; readonly target: string } {
@@ -210,8 +213,10 @@ export class SimNetworkFabric {
       if (request.timeoutMs > 0) exchange.timer = caller.schedule(request.timeoutMs, () => exchange.fail("timeout"));
       request.signal?.addEventListener("abort", () => exchange.fail(String(request.signal?.reason)));
       const random = target === "/raft/probing" ? this.#probes : this.#random;
-      const sendBack = (action: () => void): void =>
-        this.carry(wire, () => void this.deliver(to, from, 0, action, random));
+      const sendBack = (action: () => void, bodyBytes = 0): void =>
+        this.carry(wire, { from: to, to: from, bytes: headBytes + bodyBytes }, (notBefore) => {
+          this.deliver(to, from, notBefore, action, random);
+        });
       const ask = (): void => {
         const server = this.#serverAt(to, from);
         if (server === undefined || this.breaks(random)) return sendBack(() => exchange.fail("connection refused"));
@@ -227,13 +232,17 @@ export class SimNetworkFabric {
           server.handler({
             ...servedRequest(request, target, from, body, (status, headers, body) => {
               if (!server.incarnation.alive) return;
-              sendBack(() => exchange.succeed({ status, headers, body }));
+              sendBack(() => exchange.succeed({ status, headers, body }), body.length);
             }),
             showLife,
           });
         });
       };
-      this.carry(wire, () => void this.deliver(from, to, 0, ask, random));
+      this.carry(
+        wire,
+        { from, to, bytes: headBytes },
+        (notBefore) => void this.deliver(from, to, notBefore, ask, random),
+      );
     });
   }
 
@@ -256,7 +265,12 @@ export class SimNetworkFabric {
           const isLost = !way.isOpen() || (!(body instanceof Uint8Array) && this.breaks());
           way.reader.schedule(0, () => (isLost ? reject(new Error("connection reset")) : resolve()));
         };
-        this.carry(way.wire, () => void this.deliver(way.from, way.to, 0, arrive));
+        const { from, to, wire } = way;
+        this.carry(
+          wire,
+          { from, to, bytes: bytes.length },
+          (notBefore) => void this.deliver(from, to, notBefore, arrive),
+        );
       });
       yield bytes;
     }
@@ -461,7 +475,7 @@ class Stream {
     }
     this.#fabric.streamWrites++;
     this.#unreadBytes += bytes.length;
-    this.#deliver(() => this.#arrive(() => this.#read(bytes)));
+    this.#deliver(() => this.#arrive(() => this.#read(bytes)), bytes.length);
     this.#blocked = this.#unreadBytes > unreadBytesMax;
     return !this.#blocked;
   }
@@ -475,12 +489,12 @@ class Stream {
     this.#onData?.(bytes);
   }
 
-  #deliver(action: () => void): void {
+  #deliver(action: () => void, bytes = 0): void {
     const { from, to } = this.#ends;
     // Pieces that waited for a cut link may overtake each other: each arrival delivers the first that is under way.
-    this.#fabric.carry(this.#wire, () => {
+    this.#fabric.carry(this.#wire, { from, to, bytes }, (notBefore) => {
       this.#underWay.push(action);
-      this.#arrivesAt = this.#fabric.deliver(from, to, this.#arrivesAt, this.#arrived);
+      this.#arrivesAt = this.#fabric.deliver(from, to, Math.max(this.#arrivesAt, notBefore), this.#arrived);
     });
   }
 

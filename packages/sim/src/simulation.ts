@@ -10,6 +10,7 @@ import { Caller } from "./client.js";
 import { Cluster } from "./cluster.js";
 import { simulateEverything } from "./everything/run.js";
 import { describeFact, type Fact } from "./history.js";
+import { runLastingFault } from "./lasting/phase.js";
 import { isLinearizable, registersOf } from "./linearizability.js";
 import { Nemesis, type Step } from "./nemesis.js";
 import { type SimOptions, sparesVoters } from "./options.js";
@@ -35,6 +36,8 @@ export interface RunResult {
   readonly revision: number;
   /** Its faults and operations. */
   readonly steps: readonly Step[];
+  /** What the clients saw of a lasting fault. */
+  readonly summary?: string | undefined;
   /** What a run with everything on has checked. */
   readonly counts?: Readonly<Record<"clusters" | "grants" | "remedies" | "restores", number>>;
 }
@@ -49,11 +52,14 @@ export interface RunOptions {
 }
 
 const clockRateMax = 1.06;
+/** The safety phase before a lasting fault. */
+const preludeMs = 4000;
 
 export async function simulate(options: SimOptions, runOptions: RunOptions = {}): Promise<RunResult> {
   if (options.everything === true) return simulateEverything(options, runOptions);
   const run = new Run(options, runOptions);
   await run.disturb();
+  if (run.violation === undefined && options.mode !== undefined) await run.endure();
   if (run.violation === undefined) await run.recover();
   return run.result();
 }
@@ -75,6 +81,7 @@ class Run implements HealedRun {
   /** For the search at the end. */
   readonly #calls: Fact[] = [];
   #violation: string | undefined;
+  #summary: string | undefined;
 
   constructor(options: SimOptions, runOptions: RunOptions) {
     this.options = options;
@@ -142,7 +149,15 @@ class Run implements HealedRun {
     this.#nemesis.start();
     if (sparesVoters(this.options)) this.#probe.start([...this.cluster.nodes]);
     this.replicas.start();
-    await this.world.runUntil(this.options.seconds * 1000);
+    await this.world.runUntil(this.options.mode === undefined ? this.options.seconds * 1000 : preludeMs);
+  }
+
+  /** The phase with a lasting fault. The auditors go on checking the ordinary clients. */
+  async endure(): Promise<void> {
+    this.#nemesis.heal();
+    this.#summary = await runLastingFault(this, this.#random.split("lasting"), (event) =>
+      this.#say(() => `-- ${event}`),
+    );
   }
 
   /** The liveness phase, and what can be told only when all is over. */
@@ -172,6 +187,7 @@ class Run implements HealedRun {
       responses: this.auditor.responses,
       revision: this.auditor.model.revision,
       steps: this.#nemesis.steps,
+      summary: this.#summary,
     };
   }
 
