@@ -1,7 +1,7 @@
 import type { ConfChange, ConfChangeV2 } from "./conf-change.js";
 import { confChangeEntry } from "./conf-change-codec.js";
 import { type Config, completeConfig } from "./config.js";
-import { localMessage, malformed, peerNotFound, RaftError, type StepRefusal } from "./errors.js";
+import { assert, localMessage, malformed, peerNotFound, RaftError, type StepRefusal } from "./errors.js";
 import {
   isAfterAppend,
   isLocalType,
@@ -391,6 +391,12 @@ export class RawNode {
   #followerOf(id: NodeId): Progress | undefined {
     const raft = this.#raft;
     return raft.state === RaftState.leader && id !== raft.id ? raft.tracker.get(id) : undefined;
+  }
+
+  /** @internal Campaigns as after a leader's offer: without a pre-vote, and although the voters have a leader. */
+  campaignAtOnce(): void {
+    assert(this.#raft.config.readOnlyOption === "safe", "no leader serves reads by its lease");
+    this.#raft.hup("transfer");
   }
 
   /** Asks the leader, whoever that is, to hand over to `transferee`. */

@@ -411,6 +411,7 @@ export class Cluster {
       "initial-election-tick-advance": String(options.headStart),
       "watch-progress-notify-interval": `${options.progressNotifyMs}ms`,
       "strict-reconfig-check": "true",
+      "leader-takeover": String(options.takeovers),
       "leader-priority": String(options.priorities[this.nodes.indexOf(node) % options.priorities.length] ?? 0),
       ...(options.retriers > 0 && options.users ? { "auth-token-ttl": String(options.tokenTtlSeconds) } : {}),
       ...node.flags,

@@ -125,6 +125,8 @@ export interface SimOptions {
   readonly headStart: boolean;
   /** The `--leader-priority` of the machines, in the order in which they are added. Further ones start the list again. */
   readonly priorities: readonly number[];
+  /** The members' `--leader-takeover`. */
+  readonly takeovers: boolean;
   readonly progressNotifyMs: number;
   /** Whether clients use leases. Without, what they saw is also searched for an order, key by key. */
   readonly leases: boolean;
@@ -222,6 +224,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     headStart: draw("headStart").chance(0.5),
     // A handover replaces a leader that is alive, which `renewsRevoked` rules out.
     priorities: renewsRevoked ? [] : pick("priorities", [[], [], [], [1, 0, 0], [0, 1, 1], [0, 2, 1, 0, 3]]),
+    takeovers: !renewsRevoked && draw("takeovers").chance(0.9),
     progressNotifyMs: pick("progressNotify", [100, 600, 10_000]),
     leases,
     renewsRevoked,
@@ -259,6 +262,7 @@ function drawLasting(drawn: SimOptions, { mode, lasting: chosen }: Overrides): O
   const passing = drawn.faults.filter((kind) => !["damage", "clock-rate", laggingLeader].includes(kind));
   return {
     lasting,
+    takeovers: true,
     victim: pick("victim", ["leader", "leader", "follower"] as const),
     members: pick("lasting members", [3, 3, 5] as const),
     faults: mode === "all-slow" ? [] : pick("lasting faults", [[], passing]),

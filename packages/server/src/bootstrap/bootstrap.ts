@@ -290,6 +290,7 @@ function settingsOf(config: MemberConfig, memberLimits: MemberLimits = {}): Memb
     applyUnitsPerTurn: memberLimits.applyUnitsPerTurn ?? applyUnitsPerTurn,
     pacing: config.followerPacing === false ? noPacing : (memberLimits.pacing ?? pacingLimits),
     leaderPriority: config.leaderPriority,
+    leaderTakeover: config.leaderTakeover,
     hastensFirstElection: config.initialElectionTickAdvance,
     preVote: config.preVote,
     replica: config.replica,

@@ -34,6 +34,8 @@ export interface MemberConfig {
   readonly followerPacing?: boolean;
   /** The default is 0. */
   readonly leaderPriority?: number;
+  /** The default is true. */
+  readonly leaderTakeover?: boolean;
   readonly strictReconfigCheck: boolean;
   readonly maxLearners: number;
   /** Whether the member serves clients while it is a learner. The default is false. */

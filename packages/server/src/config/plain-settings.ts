@@ -57,6 +57,7 @@ export function buildPlainSettings(values: FlagValues, notes: Note[]): PlainSett
     memoryLimitBytes: values.get("memory-limit-bytes"),
     followerPacing: values.get("follower-pacing"),
     leaderPriority: values.get("leader-priority"),
+    leaderTakeover: values.get("leader-takeover"),
     strictReconfigCheck: values.get("strict-reconfig-check"),
     maxLearners: values.get("max-learners"),
     replica: values.get("replica"),

@@ -1,8 +1,9 @@
-/** When this member campaigns before Raft's election timeout: as the only voter, at its start, and after a leader's death or removal. */
+/** When this member campaigns before Raft's election timeout: as the only voter, at its start, after a leader's death or removal, and in a takeover. */
 
 import { type Message, RaftState } from "@etcd-ts/raft";
 import type { Applier } from "./applier.js";
 import { FastFailover } from "./fast-failover.js";
+import { ForcedElection } from "./forced-election.js";
 import { HeadStart } from "./head-start.js";
 import type { Leadership } from "./leadership.js";
 import type { ConsensusParts, ConsensusPorts } from "./ports.js";
@@ -17,6 +18,7 @@ interface Node {
 export class Campaigns {
   readonly headStart: HeadStart;
   readonly failover: FastFailover;
+  readonly forced: ForcedElection;
   readonly #parts: ConsensusParts;
   readonly #node: Node;
   /** Whether a campaign that is under way began with this member as the only voter. */
@@ -57,6 +59,17 @@ export class Campaigns {
         if (!loop.isSuspended && voters().includes(memberId)) loop.campaign();
       },
       releaseProposals: () => loop.poke(),
+    });
+    this.forced = new ForcedElection({
+      ...{ memberId, electionTicks, raft, voters },
+      compareLog: (request) => this.#compareLog(request),
+      campaign: () => {
+        const { term } = raft;
+        if (!loop.isSuspended) loop.campaignAtOnce();
+        // The old leader has not agreed, and may go on renewing leases.
+        if (raft.term > term) this.failover.noteEarlyElection();
+        return raft.term > term;
+      },
     });
   }
 

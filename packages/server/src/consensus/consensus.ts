@@ -17,6 +17,7 @@ import { AppliedWaits } from "./applied-waits.js";
 import { Applier, type ConfChangeOutcome } from "./applier.js";
 import { Campaigns } from "./campaigns.js";
 import { confChangesBetween } from "./conf-difference.js";
+import type { ForcedElection } from "./forced-election.js";
 import { HeartbeatStamps, unstamped } from "./heartbeat-stamps.js";
 import { LeaderRemoval } from "./leader-removal.js";
 import { LeaderSilence } from "./leader-silence.js";
@@ -31,6 +32,7 @@ import { type ReadDone, ReadIndexLoop } from "./read-index.js";
 import { RequestIds } from "./request-ids.js";
 import { Ticker } from "./ticker.js";
 import { type Stages, Timeline } from "./timeline.js";
+import { Waits } from "./waits.js";
 import { isAlone } from "./write-place.js";
 
 /** Delivering this many watch events costs about as much as one read. */
@@ -46,6 +48,7 @@ export class Consensus {
   readonly leadership: Leadership;
   readonly revocations: PendingRevocations;
   readonly retries: Retries;
+  readonly waits: Waits;
   readonly #parts: ConsensusParts;
   readonly #ports: ConsensusPorts;
   readonly #loop: RaftLoop;
@@ -79,6 +82,7 @@ export class Consensus {
     this.leadership = this.#makeLeadership();
     this.#proposals = this.#makeProposals();
     this.retries = this.#makeRetries();
+    this.waits = this.#makeWaits();
     this.revocations = new PendingRevocations(parts.raft, this.applier);
     this.#retention = new LogRetention(parts, ports, this.#loop);
     this.#campaigns = new Campaigns(parts, ports, {
@@ -156,6 +160,16 @@ export class Consensus {
     return this.#proposals.count;
   }
 
+  get forcedElection(): ForcedElection {
+    return this.#campaigns.forced;
+  }
+
+  /** Whether this member sends a snapshot or reads its whole database, which may slow it for a while. */
+  get isCopyingDatabase(): boolean {
+    const sendsSnapshot = this.status().progress.some(({ state }) => state === "snapshot");
+    return sendsSnapshot || this.#ports.isDatabaseRead();
+  }
+
   /** When a recent entry was written and committed on this member. */
   stagesOf(index: number): Stages {
     return this.#timeline.stagesOf(index);
@@ -223,6 +237,7 @@ export class Consensus {
     if (message.type === repeatType) return this.retries.repeatReceived(message);
     // Raft would mistake a message from a local target for a response of this member's own storage.
     if (isLocalTarget(message.from) || !this.#campaigns.failover.admits(message)) return;
+    if (!this.#campaigns.forced.admits(message)) return;
     if (message.type === MessageType.heartbeatResp) {
       const { response, sentAtMs } = unstamped(message);
       this.leadership.followerResponded(response, sentAtMs);
@@ -232,7 +247,13 @@ export class Consensus {
     this.#removal.received(message);
     this.#loop.step(message);
     this.#silence.received(message);
+    this.waits.received(message);
     if (message.type === MessageType.preVote) this.#campaigns.preVoteRequested(message);
+  }
+
+  /** Asks the leader to hand over to this member. */
+  askForLead(): void {
+    this.#loop.transferLeader(this.#parts.memberId);
   }
 
   /** Another member can be reached now. */
@@ -319,11 +340,13 @@ export class Consensus {
       pacing: settings.preVote ? settings.pacing : { ...settings.pacing, heldMsMax: 0 },
       proposalBatchBytesMax,
       successor: (ids) => ports.successor(ids),
+      handingOver: () => void this.#parts.metrics.handovers["stalled-wal"]++,
       events: {
         softStateChanged: (state) => this.leadership.softStateChanged(state),
         readConfirmed: (context, index) => this.#reads.confirmed(context, index),
         writing: (entries) => this.applier.expect(entries),
         written: (entries, beganMs, endedMs) => {
+          this.waits.written(endedMs - beganMs);
           const last = entries.at(-1);
           if (last !== undefined) this.#timeline.written(last.index, beganMs, endedMs);
         },
@@ -480,6 +503,18 @@ export class Consensus {
     });
   }
 
+  #makeWaits(): Waits {
+    return new Waits({
+      raft: this.#parts.raft,
+      applier: this.applier,
+      heartbeatMs: this.#parts.settings.heartbeatMs,
+      electionTimeoutMs: this.electionTimeoutMs,
+      proposals: () => this.#proposals.progress,
+      readingSinceMs: () => this.#reads.waitingSinceMs,
+      isCongested: () => this.#ports.backend().isCongested,
+    });
+  }
+
   // Helpers.
 
   #tick(idleMs: number): void {
@@ -492,7 +527,9 @@ export class Consensus {
     this.#loop.tick();
     this.#silence.tick();
     this.#campaigns.headStart.ticked();
+    this.#campaigns.forced.tick();
     const now = this.#parts.clock.now();
+    this.waits.tick(now, idleMs);
     this.#appliedWaits.tick(now);
     if (!this.#hasWorkingLeader) this.#leaderlessAtMs = now;
     this.#proposals.tick(now, this.#leaderlessAtMs);

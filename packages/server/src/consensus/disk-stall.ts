@@ -30,6 +30,8 @@ export interface DiskStallOptions {
   readonly electionTimeoutMs: number;
   /** See `LeadershipPorts.successor`. */
   readonly successor?: (ids: readonly bigint[]) => bigint | undefined;
+  /** Called when a transfer begins. */
+  readonly handingOver?: () => void;
 }
 
 export class DiskStall {
@@ -38,6 +40,7 @@ export class DiskStall {
   readonly #logger: Logger;
   readonly #electionTimeoutMs: number;
   readonly #successor: DiskStallOptions["successor"];
+  readonly #handingOver: DiskStallOptions["handingOver"];
   /**
    * How long the current write has lasted while the event loop was running; undefined while nothing is being written.
    */
@@ -52,6 +55,7 @@ export class DiskStall {
     this.#logger = options.logger;
     this.#electionTimeoutMs = options.electionTimeoutMs;
     this.#successor = options.successor;
+    this.#handingOver = options.handingOver;
   }
 
   /** Whether a disk stall has left this member neither acting as leader nor knowing another leader. */
@@ -121,6 +125,7 @@ export class DiskStall {
       "transferee-member-id": best.toString(16),
     });
     this.#isHandingOver = true;
+    this.#handingOver?.();
     this.#raft.transferLeader(best);
   }
 }

@@ -129,7 +129,7 @@ export class FastFailover {
       case MessageType.preVoteResp:
         return message.reject || this.#mayWinPreVote();
       case MessageType.vote:
-        if (contextOf(message) === earlyContext) this.#noteEarlyElection();
+        if (contextOf(message) === earlyContext) this.noteEarlyElection();
         return !this.#guardsVotes() || [earlyContext, transferContext].includes(contextOf(message));
       default:
         return true;
@@ -141,7 +141,7 @@ export class FastFailover {
     if (this.#outage?.hasForgottenLeader !== true) return messages;
     return messages.map((message) => {
       if (message.type !== MessageType.preVote && message.type !== MessageType.vote) return message;
-      if (message.type === MessageType.vote) this.#noteEarlyElection();
+      if (message.type === MessageType.vote) this.noteEarlyElection();
       return contextOf(message) === "" ? { ...message, context: bytesFromLatin1(earlyContext) } : message;
     });
   }
@@ -198,7 +198,7 @@ export class FastFailover {
         "leader-member-id": outage.leader.toString(16),
       });
       // The only voter sends no vote request by which `marked` could note its election.
-      if (this.#ports.voters().length === 1) this.#noteEarlyElection();
+      if (this.#ports.voters().length === 1) this.noteEarlyElection();
       this.#ports.forgetLeader();
     }
     // Members do not know each other's logs until one requests votes, so they start one probe apart, in the order of
@@ -250,10 +250,15 @@ export class FastFailover {
    * Every participant records an early election, because any of them may become leader before the old leader steps
    * down.
    */
-  #noteEarlyElection(): void {
+  noteEarlyElection(): void {
     const { clock, heartbeatMs, electionTimeoutMs } = this.#ports;
     this.#oldRenewalsUntilMs = clock.now() + 2 * electionTimeoutMs + unnoticedHeartbeats * heartbeatMs;
   }
+}
+
+/** Whether a vote request asks the voters to disregard their leader. */
+export function isTransferVote(request: Message): boolean {
+  return contextOf(request) === transferContext;
 }
 
 /** The context of a vote request if it has the length of the known ones, which is the same for both. */

@@ -93,6 +93,8 @@ export interface ConsensusPorts {
   msSinceSerializableRead(): number;
   /** See `WalQueueEvents.isDiskBusy`. */
   isDiskBusy(): boolean;
+  /** Whether the whole database is being read, as for a snapshot. */
+  isDatabaseRead(): boolean;
   /** The member cannot go on. */
   failed(error: Error): void;
 }

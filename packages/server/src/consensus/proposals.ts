@@ -80,6 +80,8 @@ const lostWithLeader: ProposalOutcome = { kind: "failed", refusal: "timeoutDueTo
 
 interface Proposal extends Waiter<ProposalOutcome>, PendingProposal {
   readonly field: InternalField;
+  /** How many proposals this member had made, with this one. */
+  readonly number: number;
   /** Undefined for the member's own proposals. */
   readonly writer: Writer | undefined;
   /**
@@ -112,6 +114,8 @@ export class Proposals {
   #termSince = 0;
   /** The term of the entries that were applied last. */
   #progressTerm = 0;
+  #lastNumber = 0;
+  #appliedNumber = 0;
   #stopped = false;
 
   constructor(ports: ProposalPorts) {
@@ -120,6 +124,12 @@ export class Proposals {
 
   get count(): number {
     return this.#waiting.count;
+  }
+
+  /** See `WaitsPorts.proposals`. One that a later proposal has overtaken was lost, and says nothing about the leader now. */
+  get progress(): { readonly last: number; readonly finished: number } {
+    if (this.#waiting.count === 0) this.#appliedNumber = this.#lastNumber;
+    return { last: this.#lastNumber, finished: this.#appliedNumber };
   }
 
   /** See `Consensus.propose`. */
@@ -156,6 +166,7 @@ export class Proposals {
       startedAt,
       done: id === undefined ? done : this.#leavingName(id.name, suffix, done),
       field,
+      number: ++this.#lastNumber,
       writer,
       mayRepeat: writer !== undefined || !loop.isLeader,
     };
@@ -230,7 +241,9 @@ export class Proposals {
   entryApplied(id: bigint): void {
     const key = this.#waiting.count === 0 ? undefined : this.#ports.ids.suffixOf(id);
     const proposal = key === undefined ? undefined : this.#waiting.get(key);
-    if (proposal !== undefined) proposal.mayRepeat = false;
+    if (proposal === undefined) return;
+    proposal.mayRepeat = false;
+    this.#appliedNumber = Math.max(this.#appliedNumber, proposal.number);
   }
 
   /** Called when an entry of `term` has been applied. Proposes again what was certainly lost in an earlier term. */

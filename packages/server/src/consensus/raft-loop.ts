@@ -67,6 +67,8 @@ export interface RaftLoopOptions {
   readonly proposalBatchBytesMax: number;
   /** See `LeadershipPorts.successor`. */
   readonly successor?: (ids: readonly bigint[]) => bigint | undefined;
+  /** See `DiskStallOptions`. */
+  readonly handingOver?: () => void;
 }
 
 /**
@@ -159,6 +161,11 @@ export class RaftLoop {
     this.poke();
   }
 
+  campaignAtOnce(): void {
+    this.#raft.campaignAtOnce();
+    this.poke();
+  }
+
   forgetLeader(): void {
     this.#raft.forgetLeader();
     this.poke();
@@ -174,6 +181,8 @@ export class RaftLoop {
 
   /** Takes a message of another member. It may run an iteration, so the loop's own messages use `#step`. */
   step(message: Message): void {
+    const asksForLead = message.type === MessageType.transferLeader && this.isLeader && message.term === this.term;
+    if (asksForLead && !this.#stopped) return this.transferLeader(message.from);
     this.#step(message);
     if (message.type !== MessageType.app && message.type !== MessageType.prop) return;
     for (const entry of message.entries) this.#receivedBytes += writtenBytes(entry);
@@ -239,6 +248,7 @@ export class RaftLoop {
     return state;
   }
 
+  /** On a follower, `to` is the member itself, which asks the leader for the lead. */
   transferLeader(to: NodeId): void {
     this.#traffic.pacing.release();
     // Earlier proposals, such as the revocation of an expired lease, are this leader's decisions, so they go first.

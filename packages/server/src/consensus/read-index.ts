@@ -86,6 +86,11 @@ export class ReadIndexLoop {
     return this.#round === undefined && this.#next.length > 0;
   }
 
+  /** When the round that waits for its confirmation began. */
+  get waitingSinceMs(): number | undefined {
+    return this.#round?.startedAt;
+  }
+
   /** Returns how many readers the round has; 0 without one. */
   startRound(): number {
     if (!this.wantsRound) return 0;

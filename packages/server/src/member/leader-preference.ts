@@ -5,6 +5,8 @@
 
 export const holdMs: number = 10 * 60_000;
 const firstPauseMs = 10_000;
+/** The pause of this attempt is the first that is longer than ten minutes. */
+const longPauseAttempts = 7;
 const calmMs = 24 * 3_600_000;
 /** A member would have to fail for more than five years to get this far. */
 const attemptsMax = 25;
@@ -25,6 +27,8 @@ export interface Pause {
 export type PauseTable = ReadonlyMap<bigint, Pause>;
 
 export const everyMember = 0n;
+/** The pause under this id is the one between two takeovers. */
+export const takeovers: bigint = 2n ** 64n - 1n;
 
 /** The pauses that a member knows. Times are monotonic milliseconds. */
 export class Pauses {
@@ -37,10 +41,28 @@ export class Pauses {
 
   /** Starts the pause that follows an attempt to make the member the leader, and returns its length. */
   attempted(id: bigint, nowMs: number): number {
+    return this.#start(id, this.#attemptsOf(id, nowMs) + 1, nowMs);
+  }
+
+  /**
+   * Starts the pause that follows a takeover, and returns its length. Only the first is short, so no ten minutes have more than
+   * two takeovers. The old leader's priority is ignored for at least as long, because it could not be replaced again before.
+   */
+  tookOver(oldLeader: bigint, nowMs: number): number {
+    const earlier = this.#attemptsOf(takeovers, nowMs);
+    const attempts = earlier === 0 ? 1 : Math.max(earlier + 1, longPauseAttempts);
+    this.#start(oldLeader, Math.max(this.#attemptsOf(oldLeader, nowMs) + 1, attempts, longPauseAttempts), nowMs);
+    return this.#start(takeovers, attempts, nowMs);
+  }
+
+  #attemptsOf(id: bigint, nowMs: number): number {
     const last = this.#pauses.get(id);
-    const earlier = last === undefined || nowMs - last.endMs >= calmMs ? 0 : last.attempts;
-    const pauseMs = firstPauseMs * 2 ** earlier;
-    this.#pauses.set(id, { version: (last?.version ?? 0) + 1, attempts: earlier + 1, endMs: nowMs + pauseMs });
+    return last === undefined || nowMs - last.endMs >= calmMs ? 0 : last.attempts;
+  }
+
+  #start(id: bigint, attempts: number, nowMs: number): number {
+    const pauseMs = firstPauseMs * 2 ** (attempts - 1);
+    this.#pauses.set(id, { version: (this.#pauses.get(id)?.version ?? 0) + 1, attempts, endMs: nowMs + pauseMs });
     return pauseMs;
   }
 
@@ -68,7 +90,8 @@ export class Pauses {
       // A pause that ended more than a day ago means the same as one that ended a day ago.
       this.#pauses.set(id, { version, attempts, endMs: nowMs + Math.max(remainingMs, -calmMs) });
     }
-    for (const id of this.#pauses.keys()) if (id !== everyMember && !memberIds.includes(id)) this.#pauses.delete(id);
+    for (const id of this.#pauses.keys())
+      if (id !== everyMember && id !== takeovers && !memberIds.includes(id)) this.#pauses.delete(id);
   }
 }
 

@@ -43,6 +43,8 @@ export interface MemberSettings extends ConsensusSettings {
   readonly autoCompaction: AutoCompaction;
   /** @internal */
   readonly leaderPriority?: number | undefined;
+  /** @internal */
+  readonly leaderTakeover?: boolean | undefined;
   /** The thresholds above which an apply or a read, and a unary call, are logged as slow. */
   readonly warningApplyMs: number;
   readonly warningUnaryRequestMs: number;

@@ -1,6 +1,7 @@
 /**
  * Carries out the rules of leader-preference.ts. A leader exchanges pauses and reports with the other voters in rounds,
- * and hands over to a preferred one. While all voters have priority 0 it sends nothing and sets no timer.
+ * and hands over to a preferred one. While all voters have priority 0 there are no rounds. Takeovers (takeover.ts) use the same
+ * request and the same pauses.
  */
 
 import type { PreferenceView } from "@etcd-ts/api/internal";
@@ -9,6 +10,7 @@ import type { Status } from "@etcd-ts/raft";
 import type { Membership } from "@etcd-ts/store";
 import type { Leadership } from "../consensus/leadership.js";
 import type { Clock, Logger } from "../env.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { plainStatusOf, type Refusal } from "../refusal.js";
 import {
   everyMember,
@@ -22,9 +24,18 @@ import {
   type Voter,
   type VoterReport,
 } from "./leader-preference.js";
+import { type Probe, Takeover, type TakeoverPorts } from "./takeover.js";
+import type { ProgressReport } from "./takeover-rules.js";
+
+export interface PreferenceMessage {
+  readonly pauses: PauseTable;
+  readonly probe?: Probe | undefined;
+}
 
 export interface PreferenceResponse extends VoterReport {
   readonly pauses: PauseTable;
+  /** Only the response to a probe has it. */
+  readonly progress?: ProgressReport | undefined;
 }
 
 /** `unsupported`: the member is Go etcd or an earlier release. */
@@ -35,8 +46,8 @@ export interface PreferencePeers {
   priorityOf(id: bigint): number;
   /** Whether a stream from that member has delivered anything within the read timeout. */
   hears(id: bigint): boolean;
-  /** Sends the pauses to a member. It ends within an election timeout, and never rejects. */
-  exchange(id: bigint, pauses: PauseTable): Promise<ExchangeResult>;
+  /** Sends the pauses to a member. It ends within the probe's timeout or else an election timeout, and never rejects. */
+  exchange(id: bigint, message: PreferenceMessage): Promise<ExchangeResult>;
 }
 
 export interface PreferredLeaderPorts {
@@ -50,6 +61,9 @@ export interface PreferredLeaderPorts {
   readonly raft: { readonly term: number; readonly committed: number; status(): Pick<Status, "progress"> };
   /** It is undefined for a member that cannot have peers. */
   readonly peers: PreferencePeers | undefined;
+  /** It is undefined if takeovers are turned off. */
+  readonly takeover?: TakeoverPorts | undefined;
+  readonly counts: Pick<MemberMetrics, "handovers">;
   connectedSince(id: bigint): number | undefined;
   appliedIndex(): number;
   unfit(): UnfitState | undefined;
@@ -99,6 +113,7 @@ export class PreferredLeader {
   leavingIds: readonly bigint[] = [];
   readonly #ports: PreferredLeaderPorts;
   readonly #pauses = new Pauses();
+  readonly #takeover: Takeover | undefined;
   #seen: Observations | undefined;
   /** Transfers that were begun here and have no result yet. */
   #transferCount = 0;
@@ -106,6 +121,20 @@ export class PreferredLeader {
 
   constructor(ports: PreferredLeaderPorts) {
     this.#ports = ports;
+    this.#takeover =
+      ports.takeover &&
+      new Takeover(ports.takeover, {
+        pauses: this.#pauses,
+        priorityOf: (id) => this.#priorityOf(id),
+        isUnfit: () => this.#isStopping || ports.unfit() !== undefined,
+        probe: async (id, probe) => {
+          const result = await this.#exchange(id, probe);
+          return result === "failed"
+            ? result
+            : ((result === "unsupported" ? undefined : result.progress) ?? "no report");
+        },
+        announce: () => void this.#announce(),
+      });
   }
 
   /** This member's part of the cluster report. */
@@ -118,6 +147,7 @@ export class PreferredLeader {
   /** To be called at each tick. */
   ticked(nowMs: number): void {
     const { leadership, raft, electionTimeoutMs, priority } = this.#ports;
+    this.#takeover?.ticked(nowMs);
     const highest = leadership.isLeader ? this.#highestPriority() : 0;
     if (highest === 0) {
       this.#seen = undefined;
@@ -143,11 +173,13 @@ export class PreferredLeader {
     for (const id of [memberId, ...notPaused]) this.#pauses.reset(id, nowMs);
   }
 
-  /** Takes the pauses that a leader has sent, and returns the response. */
-  respond(pauses: PauseTable): PreferenceResponse {
+  /** Takes the pauses that another voter has sent, and returns the response. */
+  respond({ pauses, probe }: PreferenceMessage): PreferenceResponse {
     const { clock, peers, appliedIndex, unfit } = this.#ports;
     this.#merge(pauses);
+    if (probe !== undefined) this.#takeover?.probed(probe);
     return {
+      progress: probe && this.#takeover?.report,
       unfit: this.#isStopping ? "stopping" : unfit(),
       appliedIndex: appliedIndex(),
       hears: this.#otherVoterIds().filter((id) => peers?.hears(id) === true),
@@ -155,13 +187,14 @@ export class PreferredLeader {
     };
   }
 
-  /** Chooses the successor for a handover that begins now and cannot wait. Without priorities it is the first of `ids`. */
+  /** Chooses the successor for a handover that begins now and cannot wait. Without priorities it is the first of `ids` that is not paused. */
   successor(ids: readonly bigint[]): bigint | undefined {
-    if (this.#highestPriority() === 0) return ids[0];
+    const nowMs = this.#ports.clock.now();
+    if (this.#highestPriority() === 0) return ids.find((id) => this.#pauses.remainingMs(id, nowMs) === 0) ?? ids[0];
     const voters = this.#voters(ids);
     const chosen = successorAmong(voters);
     if (chosen === undefined) return undefined;
-    if (rankOf(chosen, voters) > 0) this.#pauses.attempted(chosen.id, this.#ports.clock.now());
+    if (rankOf(chosen, voters) > 0) this.#pauses.attempted(chosen.id, nowMs);
     this.#announce();
     return chosen.id;
   }
@@ -235,6 +268,7 @@ export class PreferredLeader {
     this.#announce();
     seen.healthySince.delete(id);
     seen.loggedReasons.delete(id);
+    this.#ports.counts.handovers.priority++;
     const fields = { "preferred-member-id": id.toString(16), "preferred-priority": priority };
     logger.log("info", "handing leadership to a member with a higher priority", {
       ...fields,
@@ -273,14 +307,14 @@ export class PreferredLeader {
 
   /** Sends the pauses to all other voters, and takes what is newer in their responses. */
   #announce(): ReadonlyMap<bigint, Promise<ExchangeResult>> {
+    return new Map(this.#otherVoterIds().map((id) => [id, this.#exchange(id)]));
+  }
+
+  async #exchange(id: bigint, probe?: Probe): Promise<ExchangeResult> {
     const { clock, peers } = this.#ports;
-    const pauses = this.#pauses.table(clock.now());
-    const exchange = async (id: bigint): Promise<ExchangeResult> => {
-      const result = (await peers?.exchange(id, pauses)) ?? "failed";
-      if (typeof result !== "string") this.#merge(result.pauses);
-      return result;
-    };
-    return new Map(this.#otherVoterIds().map((id) => [id, exchange(id)]));
+    const result = (await peers?.exchange(id, { pauses: this.#pauses.table(clock.now()), probe })) ?? "failed";
+    if (typeof result !== "string") this.#merge(result.pauses);
+    return result;
   }
 
   #merge(pauses: PauseTable): void {

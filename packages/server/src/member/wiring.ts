@@ -101,11 +101,13 @@ export function makeLeaseLoop(
 }
 
 export function makePreferredLeader({ parts, consensus }: Wiring, quarantine: Quarantine): PreferredLeader {
-  const { memberId, clock, logger, membership, raft, transport, defragmentation } = parts;
+  const { memberId, clock, logger, membership, raft, transport, defragmentation, metrics: counts, settings } = parts;
+  const shared = { memberId, clock, logger, membership, raft, counts, electionTimeoutMs: consensus.electionTimeoutMs };
+  const takesOver = settings.leaderTakeover !== false && transport !== undefined;
   return new PreferredLeader({
-    ...{ memberId, clock, logger, membership, raft },
-    priority: parts.settings.leaderPriority ?? 0,
-    electionTimeoutMs: consensus.electionTimeoutMs,
+    ...shared,
+    priority: settings.leaderPriority ?? 0,
+    takeover: takesOver ? { ...shared, consensus, heartbeatMs: settings.heartbeatMs } : undefined,
     leadership: consensus.leadership,
     peers: transport?.preference,
     connectedSince: (id) => transport?.connectedSince?.(id),

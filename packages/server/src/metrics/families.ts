@@ -279,6 +279,14 @@ export const families: readonly Family[] = [
     (m) => m.loopDelaySeconds,
   ),
 
+  {
+    name: "etcd_ts_leader_handovers_total",
+    type: "counter",
+    help: "Changes of leader that this member has begun by itself, by reason.",
+    labels: ["reason"],
+    read: (m) => Object.entries(m.handovers).map(([reason, value]) => ({ labels: [reason], value })),
+  } satisfies Family,
+
   // Safe retries.
   counter(
     "etcd_ts_proposals_repeated_total",

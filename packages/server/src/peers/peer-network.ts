@@ -158,8 +158,8 @@ export class PeerNetwork implements PeerTransport {
     return {
       priorityOf: (id) => transport.priorityOf(id),
       hears: (id) => transport.hears(id),
-      exchange: (to, pauses) =>
-        exchangePreference(env.network, { to, clusterId, urls: transport.urlsOf(to), timeoutMs, pauses }),
+      exchange: (to, message) =>
+        exchangePreference(env.network, { to, clusterId, urls: transport.urlsOf(to), timeoutMs, ...message }),
     };
   }
 

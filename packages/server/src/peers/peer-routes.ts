@@ -204,9 +204,9 @@ export class PeerRoutes {
     if (request.method !== "POST") return request.respond(405, { ...plain, allow: "POST" }, "Method Not Allowed\n");
     this.#read(request, preferenceBytesMax).then(
       (body) => {
-        const pauses = decodePreferenceRequest(body);
-        if (pauses === undefined) return request.respond(400, plain, "error unmarshalling request\n");
-        const response = encodePreferenceResponse(this.#member.preferredLeader.respond(pauses));
+        const message = decodePreferenceRequest(body);
+        if (message === undefined) return request.respond(400, plain, "error unmarshalling request\n");
+        const response = encodePreferenceResponse(this.#member.preferredLeader.respond(message));
         request.respond(200, { "content-type": "application/json" }, response);
       },
       () => request.respond(400, { ...plain, ...closing }, "error reading body\n"),

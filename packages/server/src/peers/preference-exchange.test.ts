@@ -1,5 +1,6 @@
 import { expect, test, vi } from "vitest";
 import type { PostRequest } from "../env.js";
+import { trialBytesMax } from "../member/takeover.js";
 import { PeerRoutes } from "./peer-routes.js";
 import {
   decodePreferenceRequest,
@@ -24,8 +25,28 @@ function exchangeWith(status: number, respond: (body: Uint8Array) => string) {
 
 test.each([undefined, "stopping" as const])("pauses and a report with the state %s arrive unchanged", async (unfit) => {
   const report = { unfit, appliedIndex: 7, hears: [0xabn] };
-  const echo = (body: Uint8Array) => encodePreferenceResponse({ ...report, pauses: decodePreferenceRequest(body)! });
+  const echo = (body: Uint8Array) =>
+    encodePreferenceResponse({ ...report, pauses: decodePreferenceRequest(body)!.pauses });
   expect(await exchangeWith(200, echo)).toEqual({ ...report, pauses });
+});
+
+const progress = { term: 3, leader: 0n, waitMs: 900, delayMs: 4, isWaiting: true, isCutOff: false, isBusy: true };
+
+test("a probe is padded, and the reports of both sides arrive unchanged", async () => {
+  const post = vi.fn(async () => {
+    const text = encodePreferenceResponse({ unfit: undefined, appliedIndex: 7, hears: [], pauses, progress });
+    return { status: 200, headers: {}, body: bytesOf(text) };
+  });
+  const probe = { from: 5n, progress, paddedBytes: trialBytesMax, timeoutMs: 2000 };
+  expect(await exchangePreference({ post }, { ...request, probe })).toMatchObject({ progress });
+  const [{ body, timeoutMs }] = post.mock.calls[0];
+  expect([body.length, timeoutMs]).toEqual([preferenceBytesMax, 2000]);
+  expect(decodePreferenceRequest(body)).toEqual({ pauses, probe: { from: 5n, progress } });
+});
+
+test.each([null, { waitMs: -1 }, { delayMs: "4" }, { leader: 7 }])("a report with %j is ignored", (wrong) => {
+  const text = JSON.stringify({ pauses: [], from: "5", progress: wrong && { ...progress, leader: "1", ...wrong } });
+  expect(decodePreferenceRequest(bytesOf(text))).toEqual({ pauses: new Map() });
 });
 
 test.each([

@@ -17,8 +17,8 @@ import { abandonedTtl, SteadyClient, type TimedCall } from "./steady-client.js";
 const recoveryTimeouts = 5;
 /** From then on no call takes longer than an election timeout, and nine in ten take less than this. */
 const promptMs = 100;
-/** The changes of leader that a slow cluster may have in ten minutes. */
-const changesMax = 2;
+/** The takeovers that a slow cluster may have in ten minutes. Each takes a second term if its candidate's log is too short. */
+const takeoversMax = 2;
 /** After the safety phase, silent connections have to be noticed, and a handover may have begun a pause. */
 const settleMs = 15_000;
 const warmUpMs = 1000;
@@ -47,6 +47,7 @@ export async function runLastingFault(
   const strikesFollower = mode === "one-faulty" && options.victim === "follower";
   const victim = strikesFollower ? random.pick(cluster.nodes.filter((node) => node !== leader)) : leader;
   const termBefore = termOf(cluster.nodes);
+  const takeoversBefore = takeoversOf(cluster.nodes);
   const [beganAt, endsAt] = [world.now, world.now + options.seconds * 1000];
   const dueAt = Math.min(beganAt + recoveryTimeouts * electionMs, endsAt);
   const judged = clients.filter(({ node }) => mode === "all-slow" || node !== victim);
@@ -60,11 +61,13 @@ export async function runLastingFault(
   for (const client of clients) client.close();
 
   const changes = termOf(cluster.nodes) - termBefore;
+  const takeovers = takeoversOf(cluster.nodes) - takeoversBefore;
   const pauseMs = Math.max(...judged.map(({ calls }) => longestPauseMs(calls, beganAt, endsAt - electionMs)));
   const judge = (): string | undefined => {
     if (mode === "all-slow") {
-      const allowed = lasting.startsWith("distant") ? 0 : changesMax * Math.ceil(options.seconds / 600);
-      return changes > allowed ? `${changes} new terms in a healthy cluster` : undefined;
+      const allowed = lasting.startsWith("distant") ? 0 : takeoversMax * Math.ceil(options.seconds / 600);
+      if (takeovers > allowed) return `${takeovers} takeovers in a healthy cluster`;
+      return changes > 2 * allowed ? `${changes} new terms in a healthy cluster` : undefined;
     }
     if (strikesFollower && lasting !== "cut-link" && changes > 0) return `${changes} new terms because of a follower`;
     const loser = judged.find(({ keptLease }) => !auditor.model.hasLease(keptLease));
@@ -78,11 +81,17 @@ export async function runLastingFault(
   const fault = judge();
   if (fault !== undefined) run.report(`with ${lasting}, ${fault}`);
   const struck = mode === "all-slow" ? "" : ` of the ${options.victim}`;
-  return `${lasting}${struck}, ${options.members} members: ${changes} new terms, longest pause ${Math.round(pauseMs)} ms`;
+  return `${lasting}${struck}, ${options.members} members: ${takeovers} takeovers, ${changes} new terms, longest pause ${Math.round(pauseMs)} ms`;
 }
 
 function termOf(nodes: readonly Node[]): number {
   return Math.max(...nodes.map(({ member }) => member?.raftStatus().hardState.term ?? 0));
+}
+
+function takeoversOf(nodes: readonly Node[]): number {
+  // The members of a run may share their metrics.
+  const counts = new Set(nodes.flatMap(({ member }) => member?.metrics.handovers ?? []));
+  return [...counts].reduce((sum, each) => sum + each["slow-leader"] + each["cut-link"], 0);
 }
 
 /** The longest time without a successful put. */

@@ -19,6 +19,7 @@ export const regressionOverrides: Overrides = {
   replicas: 0,
   coldDisk: false,
   priorities: [],
+  takeovers: false,
 };
 
 const quiet: Overrides = {

@@ -36,6 +36,7 @@ export class Scenario {
       heldMsMax: 10,
       leafStreams: true,
       priorities: [],
+      takeovers: true,
       ...overrides,
     };
     this.cluster = new Cluster(this.world, random.split("cluster"), options, {

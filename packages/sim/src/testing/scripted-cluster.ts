@@ -12,7 +12,7 @@ export interface ScriptedCluster {
 }
 
 export async function scriptedCluster(overrides: Overrides = {}, flags: Node["flags"] = {}): Promise<ScriptedCluster> {
-  const scenario = new Scenario(1, { ...regressionOverrides, ...small, preVote: true, ...overrides });
+  const scenario = new Scenario(1, { ...regressionOverrides, ...small, preVote: true, takeovers: true, ...overrides });
   const { cluster } = scenario;
   // Flags take effect at the next start, and no member has written anything yet.
   for (const node of cluster.nodes) {

@@ -1,0 +1,110 @@
+/**
+ * Measures at each tick how long this member has waited for the leader, and for its own disk, apply and event loop.
+ * `member/takeover.ts` compares the two.
+ */
+
+import { type Message, MessageType, type RawNode } from "@etcd-ts/raft";
+import { writtenBytes } from "./append-work.js";
+import type { Applier } from "./applier.js";
+import { Backlog } from "./backlog.js";
+
+export interface WaitSample {
+  /** Milliseconds since the tick before. */
+  readonly idleMs: number;
+  /** Of a follower's oldest proposal, read or expected heartbeat. For a leader it is how long it keeps everybody waiting. */
+  readonly waitMs: number;
+  /** The longest delay that this member has caused itself. */
+  readonly delayMs: number;
+  /** Milliseconds since the last message of the leader. */
+  readonly silenceMs: number;
+  /** Of the entries that the leader has sent since the tick before. */
+  readonly receivedBytes: number;
+}
+
+export interface WaitsPorts {
+  readonly raft: Pick<RawNode, "committed" | "id" | "lastIndex" | "lead" | "stableIndex" | "term">;
+  readonly applier: Pick<Applier, "appliedAtMs" | "index">;
+  readonly heartbeatMs: number;
+  readonly electionTimeoutMs: number;
+  /** The numbers of this member's last proposal, and of the last one that it no longer waits for. */
+  proposals(): { readonly last: number; readonly finished: number };
+  /** When the read that waits for its confirmation began. */
+  readingSinceMs(): number | undefined;
+  /** Whether apply has to wait for a commit of the database. */
+  isCongested(): boolean;
+}
+
+export class Waits {
+  latest: WaitSample = { idleMs: 0, waitMs: 0, delayMs: 0, silenceMs: 0, receivedBytes: 0 };
+  readonly #ports: WaitsPorts;
+  readonly #proposed = new Backlog();
+  readonly #uncommitted = new Backlog();
+  readonly #unwritten = new Backlog();
+  readonly #unapplied = new Backlog();
+  #term = -1;
+  #termSinceMs = 0;
+  #heardAtMs = 0;
+  /** The next three are of the time since the last tick. */
+  #hasHeard = false;
+  #receivedBytes = 0;
+  #writeMsMax = 0;
+
+  constructor(ports: WaitsPorts) {
+    this.#ports = ports;
+  }
+
+  /** Call this after Raft has handled the message. */
+  received({ type, from, entries }: Message): void {
+    if ((type !== MessageType.heartbeat && type !== MessageType.app) || from !== this.#ports.raft.lead) return;
+    this.#hasHeard = true;
+    for (const entry of entries) this.#receivedBytes += writtenBytes(entry);
+  }
+
+  /** A write to the WAL has taken so long. */
+  written(ms: number): void {
+    this.#writeMsMax = Math.max(this.#writeMsMax, ms);
+  }
+
+  tick(nowMs: number, idleMs: number): void {
+    const { raft, applier, heartbeatMs } = this.#ports;
+    if (raft.term !== this.#term) this.#beginTerm(nowMs);
+    if (this.#hasHeard) this.#heardAtMs = nowMs;
+    const unwrittenMs = this.#unwritten.sample({ last: raft.lastIndex, finished: raft.stableIndex }, nowMs);
+    const unappliedMs = this.#unapplied.sample({ last: raft.committed, finished: applier.index }, nowMs);
+    this.latest = {
+      idleMs,
+      waitMs: raft.lead === raft.id ? this.#waitAsLeader(nowMs, unappliedMs) : this.#waitAsFollower(nowMs),
+      delayMs: Math.max(unwrittenMs, this.#writeMsMax, unappliedMs, idleMs - heartbeatMs),
+      silenceMs: nowMs - this.#heardAtMs,
+      receivedBytes: this.#receivedBytes,
+    };
+    this.#hasHeard = false;
+    this.#receivedBytes = 0;
+    this.#writeMsMax = 0;
+  }
+
+  /** The new leader is not to blame for earlier waits, and may replace entries. */
+  #beginTerm(nowMs: number): void {
+    this.#term = this.#ports.raft.term;
+    this.#termSinceMs = nowMs;
+    this.#heardAtMs = nowMs;
+    for (const backlog of [this.#proposed, this.#uncommitted, this.#unwritten]) backlog.clear();
+  }
+
+  #waitAsFollower(nowMs: number): number {
+    const readMs = nowMs - Math.max(this.#ports.readingSinceMs() ?? nowMs, this.#termSinceMs);
+    // The next heartbeat may have been due at any time since the tick that saw the last one.
+    const silenceMs = nowMs - this.#heardAtMs + (this.#hasHeard ? 0 : this.#ports.heartbeatMs / 2);
+    return Math.max(this.#proposed.sample(this.#ports.proposals(), nowMs), readMs, silenceMs);
+  }
+
+  /** Leases wait for the leader's apply. It does not count while it works, since a successor would have the same work. */
+  #waitAsLeader(nowMs: number, unappliedMs: number): number {
+    const { raft, applier, electionTimeoutMs, isCongested } = this.#ports;
+    const uncommittedMs = this.#uncommitted.sample({ last: raft.lastIndex, finished: raft.committed }, nowMs);
+    if (unappliedMs < electionTimeoutMs) return uncommittedMs;
+    const awaitsDisk =
+      isCongested() || applier.index >= raft.stableIndex || nowMs - applier.appliedAtMs > electionTimeoutMs;
+    return Math.max(uncommittedMs, awaitsDisk ? unappliedMs : 0);
+  }
+}

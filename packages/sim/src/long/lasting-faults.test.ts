@@ -1,0 +1,24 @@
+/** Runs in which a fault lasts; see lasting/phase.ts. */
+
+import { expect, test } from "vitest";
+import { memberFaults, slowConditions } from "../lasting/kinds.js";
+import { drawOptions } from "../options.js";
+import { simulate } from "../simulation.js";
+
+const violationOf = async (overrides) =>
+  (await simulate(drawOptions(1, { members: 3, faults: [], seconds: 12, ...overrides }))).violation;
+
+test.each(memberFaults)("the others are served while the leader has the fault %s", async (lasting) => {
+  expect(await violationOf({ mode: "one-faulty", victim: "leader", lasting })).toBeUndefined();
+});
+
+test.each(["large-packets-out", "packet-loss", "cut-link", "thin-link", "stopped-often", "database-hangs"])(
+  "without takeovers they are not with %s",
+  async (lasting) => {
+    expect(await violationOf({ mode: "one-faulty", victim: "leader", lasting, takeovers: false })).toContain(lasting);
+  },
+);
+
+test.each(slowConditions)("a cluster with %s keeps its leader", async (lasting) => {
+  expect(await violationOf({ mode: "all-slow", lasting })).toBeUndefined();
+});
