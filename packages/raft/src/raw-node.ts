@@ -1,7 +1,7 @@
 import type { ConfChange, ConfChangeV2 } from "./conf-change.js";
 import { confChangeEntry } from "./conf-change-codec.js";
 import { type Config, completeConfig } from "./config.js";
-import { localMessage, malformed, peerNotFound, RaftError, type StepRefusal } from "./errors.js";
+import { assert, localMessage, malformed, peerNotFound, RaftError, type StepRefusal } from "./errors.js";
 import {
   isAfterAppend,
   isLocalType,
@@ -393,6 +393,12 @@ export class RawNode {
     return raft.state === RaftState.leader && id !== raft.id ? raft.tracker.get(id) : undefined;
   }
 
+  /** @internal Campaigns as after a leader's offer: without a pre-vote, and although the voters have a leader. */
+  campaignAtOnce(): void {
+    assert(this.#raft.config.readOnlyOption === "safe", "no leader serves reads by its lease");
+    this.#raft.hup("transfer");
+  }
+
   /** Asks the leader, whoever that is, to hand over to `transferee`. */
   transferLeader(transferee: NodeId): void {
     this.#raft.step(createMessage({ type: MessageType.transferLeader, from: transferee }));
@@ -464,6 +470,11 @@ export class RawNode {
   /** @internal Of the whole log, with the entries that are not durable yet. */
   get lastIndex(): number {
     return this.#raft.log.lastIndex();
+  }
+
+  /** @internal Of the last entry that is durable on this node. */
+  get stableIndex(): number {
+    return this.#raft.log.unstable.offset - 1;
   }
 
   /** @internal All entries after `index`, which is at most `lastIndex`. */

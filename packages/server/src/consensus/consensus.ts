@@ -17,6 +17,8 @@ import { AppliedWaits } from "./applied-waits.js";
 import { Applier, type ConfChangeOutcome } from "./applier.js";
 import { Campaigns } from "./campaigns.js";
 import { confChangesBetween } from "./conf-difference.js";
+import type { ForcedElection } from "./forced-election.js";
+import { HeartbeatStamps, unstamped } from "./heartbeat-stamps.js";
 import { LeaderRemoval } from "./leader-removal.js";
 import { LeaderSilence } from "./leader-silence.js";
 import { Leadership } from "./leadership.js";
@@ -30,6 +32,7 @@ import { type ReadDone, ReadIndexLoop } from "./read-index.js";
 import { RequestIds } from "./request-ids.js";
 import { Ticker } from "./ticker.js";
 import { type Stages, Timeline } from "./timeline.js";
+import { Waits } from "./waits.js";
 import { isAlone } from "./write-place.js";
 
 /** Delivering this many watch events costs about as much as one read. */
@@ -45,6 +48,7 @@ export class Consensus {
   readonly leadership: Leadership;
   readonly revocations: PendingRevocations;
   readonly retries: Retries;
+  readonly waits: Waits;
   readonly #parts: ConsensusParts;
   readonly #ports: ConsensusPorts;
   readonly #loop: RaftLoop;
@@ -58,6 +62,9 @@ export class Consensus {
   readonly #removal: LeaderRemoval;
   readonly #times: OperationTimes;
   readonly #timeline = new Timeline();
+  readonly #stamps: HeartbeatStamps;
+  /** The last term in which this member has taken up the duties of its leader. */
+  #ledTerm = 0;
   #committedIndex: number;
   #eventsBefore = 0;
   #leaderlessAtMs = Number.NEGATIVE_INFINITY;
@@ -68,12 +75,14 @@ export class Consensus {
     this.ids = new RequestIds(parts.memberId, parts.clock.wallTime(), parts.random);
     this.#times = new OperationTimes(parts.metrics);
     this.#committedIndex = parts.log.firstIndex() - 1;
+    this.#stamps = new HeartbeatStamps(parts.clock);
     this.#loop = this.#makeLoop();
     this.applier = this.#makeApplier();
     this.#reads = this.#makeReads();
     this.leadership = this.#makeLeadership();
     this.#proposals = this.#makeProposals();
     this.retries = this.#makeRetries();
+    this.waits = this.#makeWaits();
     this.revocations = new PendingRevocations(parts.raft, this.applier);
     this.#retention = new LogRetention(parts, ports, this.#loop);
     this.#campaigns = new Campaigns(parts, ports, {
@@ -151,6 +160,16 @@ export class Consensus {
     return this.#proposals.count;
   }
 
+  get forcedElection(): ForcedElection {
+    return this.#campaigns.forced;
+  }
+
+  /** Whether this member sends a snapshot or reads its whole database, which may slow it for a while. */
+  get isCopyingDatabase(): boolean {
+    const sendsSnapshot = this.status().progress.some(({ state }) => state === "snapshot");
+    return sendsSnapshot || this.#ports.isDatabaseRead();
+  }
+
   /** When a recent entry was written and committed on this member. */
   stagesOf(index: number): Stages {
     return this.#timeline.stagesOf(index);
@@ -218,12 +237,23 @@ export class Consensus {
     if (message.type === repeatType) return this.retries.repeatReceived(message);
     // Raft would mistake a message from a local target for a response of this member's own storage.
     if (isLocalTarget(message.from) || !this.#campaigns.failover.admits(message)) return;
-    if (message.type === MessageType.heartbeatResp) this.leadership.followerResponded(message);
-    else if (message.type === MessageType.prop) this.leadership.proposalForwarded();
+    if (!this.#campaigns.forced.admits(message)) return;
+    if (message.type === MessageType.heartbeatResp) {
+      const { response, sentAtMs } = unstamped(message);
+      this.leadership.followerResponded(response, sentAtMs);
+      return this.#loop.step(response);
+    }
+    if (message.type === MessageType.prop) this.leadership.proposalForwarded();
     this.#removal.received(message);
     this.#loop.step(message);
     this.#silence.received(message);
+    this.waits.received(message);
     if (message.type === MessageType.preVote) this.#campaigns.preVoteRequested(message);
+  }
+
+  /** Asks the leader to hand over to this member. */
+  askForLead(): void {
+    this.#loop.transferLeader(this.#parts.memberId);
   }
 
   /** Another member can be reached now. */
@@ -310,11 +340,13 @@ export class Consensus {
       pacing: settings.preVote ? settings.pacing : { ...settings.pacing, heldMsMax: 0 },
       proposalBatchBytesMax,
       successor: (ids) => ports.successor(ids),
+      handingOver: () => void this.#parts.metrics.handovers["stalled-wal"]++,
       events: {
         softStateChanged: (state) => this.leadership.softStateChanged(state),
         readConfirmed: (context, index) => this.#reads.confirmed(context, index),
         writing: (entries) => this.applier.expect(entries),
         written: (entries, beganMs, endedMs) => {
+          this.waits.written(endedMs - beganMs);
           const last = entries.at(-1);
           if (last !== undefined) this.#timeline.written(last.index, beganMs, endedMs);
         },
@@ -324,7 +356,7 @@ export class Consensus {
           this.applier.enqueue(entries, applied);
         },
         snapshotPersisted: (snapshot, installed) => ports.install(snapshot, installed),
-        send: (messages) => ports.send(this.#campaigns.failover.marked(messages)),
+        send: (messages) => ports.send(this.#stamps.stamped(this.#campaigns.failover.marked(messages))),
         holdsProposals: () => this.#campaigns.failover.holdsProposals || this.#removal.isLeaving,
         isQuiet: () => heldMsMax > 0 && isQuiet(clients, quietAfterMs),
         bindsProposals: (leader) => ports.supportsRetries(leader) === true,
@@ -379,11 +411,7 @@ export class Consensus {
           ports.membershipChanged(effect);
           if (this.#removal.isRemoved) this.#campaigns.peerDisconnected(this.#parts.raft.lead);
         },
-        termBegan: () => {
-          ports.termBegan();
-          this.#reads.firstCommitInTerm();
-          this.leadership.termBegan();
-        },
+        termBegan: () => this.#termBegan(),
         progressed: (applied, appliedTerm, confState, bytes) => {
           this.#proposals.progressed(appliedTerm);
           this.#reads.applied(applied);
@@ -475,22 +503,46 @@ export class Consensus {
     });
   }
 
+  #makeWaits(): Waits {
+    return new Waits({
+      raft: this.#parts.raft,
+      applier: this.applier,
+      heartbeatMs: this.#parts.settings.heartbeatMs,
+      electionTimeoutMs: this.electionTimeoutMs,
+      proposals: () => this.#proposals.progress,
+      readingSinceMs: () => this.#reads.waitingSinceMs,
+      isCongested: () => this.#ports.backend().isCongested,
+    });
+  }
+
   // Helpers.
 
   #tick(idleMs: number): void {
     this.leadership.ticked(idleMs);
+    // The leader may have been suspended when it applied the first entry of its term.
+    if (this.leadership.isLeader && this.#ledTerm !== this.#loop.term && this.#hasWorkingLeader) this.#termBegan();
+    this.#stamps.ticked();
     // Reads tick first: if their round has timed out, the loop's tick then starts the next one.
     this.#reads.tick();
     this.#loop.tick();
     this.#silence.tick();
     this.#campaigns.headStart.ticked();
+    this.#campaigns.forced.tick();
     const now = this.#parts.clock.now();
+    this.waits.tick(now, idleMs);
     this.#appliedWaits.tick(now);
     if (!this.#hasWorkingLeader) this.#leaderlessAtMs = now;
     this.#proposals.tick(now, this.#leaderlessAtMs);
     this.retries.tick(now);
     this.#retention.tick(now);
     this.#ports.ticked(now);
+  }
+
+  #termBegan(): void {
+    if (this.leadership.isLeader) this.#ledTerm = this.#loop.term;
+    this.#ports.termBegan();
+    this.#reads.firstCommitInTerm();
+    this.leadership.termBegan();
   }
 
   /** Whether a leader is known and stays a member, and an entry of its term has been applied. */

@@ -7,6 +7,7 @@ export const regressionOverrides: Overrides = {
   seconds: 12,
   requestsPerSecond: 5,
   starved: false,
+  isShortOfCpu: false,
   holdsUpLoop: false,
   heldMsMax: 0,
   headStart: false,
@@ -18,6 +19,7 @@ export const regressionOverrides: Overrides = {
   replicas: 0,
   coldDisk: false,
   priorities: [],
+  takeovers: false,
 };
 
 const quiet: Overrides = {
