@@ -235,6 +235,7 @@ export class MemberRuntime {
       watcherCount: () => this.watchHub.watcherCount,
       msSinceSerializableRead: () => this.requests.msSinceSerializableRead,
       isDiskBusy: () => this.database.isWritingLargeFile,
+      isDatabaseRead: () => this.database.database.openReads > 0,
       failed,
     };
   }

@@ -115,6 +115,13 @@ export class MemberMetrics {
   readonly learnerPromoteFailures: LabelledNumbers = new LabelledNumbers();
   learnerPromoteSuccesses = 0;
   heartbeatSendFailures = 0;
+  /** @internal Changes of leader that this member has begun by itself, by reason. */
+  readonly handovers: Record<"cut-link" | "priority" | "slow-leader" | "stalled-wal", number> = {
+    "cut-link": 0,
+    priority: 0,
+    "slow-leader": 0,
+    "stalled-wal": 0,
+  };
   snapshotApplyInProgress = 0;
   proposalsCommitted = 0;
   proposalsApplied = 0;
