@@ -1,7 +1,7 @@
 /** Requests that only the leader can serve, sent to its peer port. */
 
 import { DecodeError } from "@etcd-ts/api";
-import type { Clock, Env, Network, PostRequest, PostResponse } from "../env.js";
+import type { Clock, Env, PostRequest, PostResponse } from "../env.js";
 import type { Refusal } from "../refusal.js";
 
 /** The response may list all keys of a lease. Source: etcd leasehttp. */
@@ -12,7 +12,7 @@ const reportIntervalMs = 10_000;
 
 export interface LeaderLookup {
   readonly clock: Clock;
-  readonly network: Network;
+  readonly network: { post(request: PostRequest & { readonly path: string }): Promise<PostResponse> };
   readonly requestTimeoutMs: number;
   /** Peer URLs of the leader; empty while none is known. */
   leaderUrls(): readonly string[];
@@ -56,6 +56,7 @@ export async function askLeader<Result>(
       const posted = network
         .post({
           url: `${url}${request.path}`,
+          path: request.path,
           method: "POST",
           headers,
           body: request.body(),

@@ -15,6 +15,7 @@ import { serverVersion } from "../version.js";
 import { hexId } from "./identity.js";
 import { reportMisdirected } from "./leader-requests.js";
 import { forwardLeases } from "./lease-forwarding.js";
+import { postLocally } from "./local-post.js";
 import { type EntryId, isCandidateBehind } from "./message-gate.js";
 import { type EndpointPorts, PeerRoutes } from "./peer-routes.js";
 import { exchangePreference } from "./preference-exchange.js";
@@ -128,13 +129,18 @@ export class PeerNetwork implements PeerTransport {
   #leaderLookup({ env, requestTimeoutMs, electionMs, heartbeatMs = 100 }: PeerNetworkOptions): LeaseLookup {
     return {
       clock: env.clock,
-      network: env.network,
+      network: {
+        // What waited for an election may now be for this member, which need not be able to reach its own URL.
+        post: (request) =>
+          this.#member?.leader === this.#options.memberId
+            ? postLocally(env.clock, request, (served) => this.#serve(served))
+            : env.network.post(request),
+      },
       requestTimeoutMs,
       repeatAfterMs: 2 * electionMs,
       gatherMs: Math.min(heartbeatMs / 5, gatherMsMax),
       leaderTakesBatches: () => {
         const leader = this.#member?.leader ?? 0n;
-        // A member that has just been elected sends to its own port what it had gathered.
         if (leader === this.#options.memberId) return true;
         return leader === 0n ? undefined : this.#transport.takesRenewalBatches(leader);
       },
@@ -171,6 +177,7 @@ export class PeerNetwork implements PeerTransport {
   ): Promise<void> {
     this.#member = member;
     this.#routes = new PeerRoutes(member, this.#options.endpoints, this.#options.readTimeoutMs);
+    this.#watchLeader(member);
     for (const [id, peerUrls] of firstPeers) this.#transport.addPeer(id, peerUrls);
     for (const url of listenUrls) {
       this.#listeners.push(await this.#options.env.network.serve(url, (request) => this.#serve(request)));
@@ -266,6 +273,16 @@ export class PeerNetwork implements PeerTransport {
         this.#options.env.logger.log("warn", "failed to close a peer listener", { error: String(error) });
       });
     }
+  }
+
+  /** A member without a leader forwards nothing, so dead streams from the leader would cost its clients their leases. */
+  #watchLeader(member: Member): void {
+    const { heartbeatMs = 100 } = this.#options;
+    let last = member.leader;
+    member.onLeaderChange(() => {
+      if (member.leader === 0n) this.#transport.redialIfSilent(last, 2 * heartbeatMs);
+      last = member.leader;
+    });
   }
 
   #isFutile(message: Message): boolean {

@@ -12,7 +12,9 @@ import { hexId, type LocalIdentity } from "./identity.js";
 import { malformed, misdirected } from "./message-gate.js";
 import { PeerStatus } from "./peer-status.js";
 import { Pipeline } from "./pipeline.js";
+import { respondsOnNewConnection } from "./port-probe.js";
 import { Prober } from "./prober.js";
+import { setSilenceTimer } from "./silence.js";
 import {
   AppendStreamDecoder,
   AppendStreamEncoder,
@@ -115,6 +117,20 @@ export class Peer {
   start(): void {
     for (const reader of this.#readers) reader.start();
     this.#prober.start();
+  }
+
+  /**
+   * Replaces the streams from a peer that should be sending, if it responds on a new connection while they stay silent for
+   * another `waitMs`. Otherwise only the read timeout would end them.
+   */
+  async redialIfSilent(waitMs: number): Promise<void> {
+    const { clock, network, dialTimeoutMs } = this.#environment;
+    const { heardAtMs, connectedSince } = this.status;
+    if (connectedSince === undefined || clock.now() - heardAtMs < waitMs) return;
+    if (!(await respondsOnNewConnection(network, this.picker.pick(), dialTimeoutMs))) return;
+    setSilenceTimer(clock, waitMs, () => {
+      if (this.status.heardAtMs === heardAtMs) for (const reader of this.#readers) reader.redial();
+    });
   }
 
   /** The peer dialled us for a stream of this kind. */

@@ -11,14 +11,21 @@ export async function refusesConnections(
   urls: readonly string[],
   timeoutMs: number,
 ): Promise<boolean> {
-  const refusals = urls.map((url) =>
-    // A stream has a connection of its own, whereas a post might use one that is kept alive.
-    network.openStream({ url: `${url}/raft/probing`, method: "GET", headers: {}, timeoutMs }).then((stream) => {
-      stream.close();
-      return false;
-    }, isRefusal),
-  );
+  const refusals = urls.map((url) => probe(network, url, timeoutMs).then(() => false, isRefusal));
   return urls.length > 0 && (await Promise.all(refusals)).every((isRefused) => isRefused);
+}
+
+export function respondsOnNewConnection(network: Network, url: string, timeoutMs: number): Promise<boolean> {
+  return probe(network, url, timeoutMs).then(
+    () => true,
+    () => false,
+  );
+}
+
+/** A stream has a connection of its own, whereas a post might use one that is kept alive. */
+async function probe(network: Network, url: string, timeoutMs: number): Promise<void> {
+  const stream = await network.openStream({ url: `${url}/raft/probing`, method: "GET", headers: {}, timeoutMs });
+  stream.close();
 }
 
 /** A host with several addresses fails with an `AggregateError` that has an error for each. */

@@ -126,6 +126,11 @@ export class RaftTransport {
     return true;
   }
 
+  /** See `Peer.redialIfSilent`. */
+  redialIfSilent(id: bigint, waitMs: number): void {
+    void this.#peers.get(id)?.redialIfSilent(waitMs);
+  }
+
   takesRenewalBatches(id: bigint): boolean {
     return this.#peers.get(id)?.status.takesRenewalBatches === true;
   }

@@ -39,6 +39,7 @@ export class StreamReader {
   readonly #makeDecoder: (onMessage: (message: Message) => void) => StreamDecoder;
   readonly #onMessage: (message: Message) => void;
   #stream: PeerStream | undefined;
+  #url = "";
   #timer: Timer | undefined;
   #lastHeardAt = 0;
   /** Status of the last response, if it was a refusal: it is logged when it changes, not ten times a second. */
@@ -71,6 +72,16 @@ export class StreamReader {
     this.#stopping.abort(new Error("the stream reader has stopped"));
     this.#timer?.cancel();
     this.#stream?.close();
+  }
+
+  /** Gives up a stream that has fallen silent, and opens another. */
+  redial(): void {
+    const stream = this.#stream;
+    if (stream === undefined) return;
+    stream.close();
+    // A firewall that has forgotten this connection has forgotten the others too.
+    this.#ports.network.closeIdle?.(`${this.#url}${this.#path}`);
+    this.#lost(stream, "i/o timeout");
   }
 
   async #dial(): Promise<void> {
@@ -130,6 +141,7 @@ export class StreamReader {
 
   #read(stream: PeerStream, url: string): void {
     this.#stream = stream;
+    this.#url = url;
     this.#refusedWith = undefined;
     this.#ports.status.introduced(stream.headers);
     this.#ports.status.streamOpened();
@@ -153,18 +165,15 @@ export class StreamReader {
       },
       (error) => this.#lost(stream, error === undefined ? undefined : String(error)),
     );
-    this.#watchSilence(stream, url);
+    this.#watchSilence();
   }
 
-  #watchSilence(stream: PeerStream, url: string): void {
+  #watchSilence(): void {
     const { clock, silenceMsMax } = this.#ports;
     const restMs = this.#lastHeardAt + silenceMsMax - clock.now();
     this.#timer = setSilenceTimer(clock, Math.max(restMs, 0), () => {
-      if (clock.now() - this.#lastHeardAt < silenceMsMax) return this.#watchSilence(stream, url);
-      stream.close();
-      // A firewall that has forgotten this connection has forgotten the others too.
-      this.#ports.network.closeIdle?.(`${url}${this.#path}`);
-      this.#lost(stream, "i/o timeout");
+      if (clock.now() - this.#lastHeardAt < silenceMsMax) return this.#watchSilence();
+      this.redial();
     });
   }
 
