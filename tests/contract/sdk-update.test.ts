@@ -78,6 +78,20 @@ describe(`competing updates with ${subject.name}`, () => {
     expect((await keys.update("a", increment)).value).toBe(1);
   });
 
+  it("a caller that updates in a loop does not starve the others", async () => {
+    const keys = counters(Number.POSITIVE_INFINITY).keys();
+    const counts = Array(10).fill(0);
+    let total = 0;
+    await times(counts.length, async (_, worker) => {
+      while (total++ < 200) {
+        await keys.update("a", increment);
+        counts[worker]++;
+      }
+    });
+    // The last call of each succeeds in any case.
+    expect(counts.filter((count) => count > 1).length).toBeGreaterThan(5);
+  });
+
   it("retries that write nothing do not take turns", async () => {
     const keys = counters(Number.POSITIVE_INFINITY).keys();
     let [running, runningMax] = [0, 0];

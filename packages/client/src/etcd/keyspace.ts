@@ -216,19 +216,20 @@ export class Keyspace<T, Input = T> {
     return bounded(clock, wait, async (bounds) => {
       for (let conflicts = 0; conflicts < conflictsMax; conflicts++) {
         if (conflicts > 0) await queue.enter(bounds.signal, call.timeoutMs);
-        let triedToWrite = false;
+        let outcome: Parameters<UpdateQueue["leave"]>[0] = "no write";
         try {
           const [kv] = (await beforeWrite(this.#client.kv.get(name, call), call)).kvs;
           // The callback gets a copy of its own, because it may change it.
           const copy = this.#decode(kv && { ...kv, value: kv.value.slice() });
           const value = await queue.runCallback(() => bounds.race(Promise.resolve(change(copy?.value))));
           if (value === undefined) return this.#decode(kv);
-          triedToWrite = true;
+          if (queue.mustGiveWay) continue;
           const lease = ttl === undefined ? (given ?? kv?.lease) : undefined;
           const written = await this.put(key, value, { ...call, ifRevision: kv?.modRevision ?? 0, lease, ttl });
+          outcome = written === undefined ? "conflict" : "written";
           if (written !== undefined) return written;
         } finally {
-          queue.leave({ triedToWrite });
+          queue.leave(outcome);
         }
         await this.#client.sleep(Math.min(conflictPauseMsMax, 2 ** conflicts) * clock.random(), bounds.signal);
       }

@@ -1,6 +1,6 @@
 /**
  * Lets the retries of one client's updates of a key take turns. The transaction's condition keeps them correct, and the queue
- * only saves attempts. So a first attempt never waits, and an attempt that takes much longer than its call's last one loses its turn.
+ * only saves attempts. So a call never waits before its first attempt, and an attempt that takes much longer than its call's last one loses its turn.
  */
 
 import type { EtcdClient } from "../client.js";
@@ -13,10 +13,12 @@ const callbackMsMax = 250;
 const attemptSlackMs = 250;
 /** A call that has waited for this many overlong attempts in a row does without the queue from then on. */
 const overrunsMax = 4;
+/** A quick callback would also win without the queue. So a call lets later ones pass for this many times as long as its callback took. */
+const patienceFactor = 100;
 
 interface Waiter {
-  /** How long its callback took the last time. */
-  readonly callbackMs: number;
+  /** The waiter with the earliest time goes first. */
+  readonly dueMs: number;
   /** Called when an attempt ahead of it has ended its turn. */
   onTurnEnd(wasOverlong: boolean): void;
   onFirst(): void;
@@ -26,6 +28,9 @@ interface Waiter {
 
 /** The waiters by key. A key is listed while an attempt has the turn. */
 const queuesOf: WeakMap<EtcdClient, Map<string, Set<Waiter>>> = new WeakMap();
+
+/** Queues in which an attempt has lost although it had the turn. */
+const overtaken: WeakSet<Set<Waiter>> = new WeakSet();
 
 /** The place of one call of `update` among the others for its key. */
 export class UpdateQueue {
@@ -50,7 +55,7 @@ export class UpdateQueue {
   async enter(signal: AbortSignal, remainingMs: number | undefined): Promise<void> {
     this.#isRetry = true;
     if (this.#overruns < overrunsMax && !signal.aborted) {
-      const queue = queuesOf.get(this.#client)?.get(this.#key);
+      const queue = this.#queue;
       if (queue === undefined) this.#begin(new Set());
       else await this.#wait(queue, signal, remainingMs);
     }
@@ -71,12 +76,25 @@ export class UpdateQueue {
     }
   }
 
+  /** Whether a first attempt must not write. A caller that updates in a loop would otherwise beat every attempt from the queue. */
+  get mustGiveWay(): boolean {
+    const queue = this.#queue;
+    return !this.#isRetry && queue !== undefined && overtaken.has(queue);
+  }
+
+  get #queue(): Set<Waiter> | undefined {
+    return queuesOf.get(this.#client)?.get(this.#key);
+  }
+
   /** The attempt is over. */
-  leave({ triedToWrite }: { readonly triedToWrite: boolean }): void {
+  leave(outcome: "conflict" | "no write" | "written"): void {
+    const queue = this.#queue;
+    if (outcome === "conflict" && this.#turn?.ended.signal.aborted === false && queue !== undefined)
+      overtaken.add(queue);
     this.#attemptMs = this.#client.clock.now() - this.#attemptBeganMs;
     // Retries that find nothing to write do not compete, so each of them lets two others begin.
-    if (this.#isRetry && !triedToWrite) {
-      const [first, second] = queuesOf.get(this.#client)?.get(this.#key) ?? [];
+    if (this.#isRetry && outcome === "no write") {
+      const [first, second] = queue ?? [];
       first?.release();
       if (this.#turn === undefined) second?.release();
     }
@@ -95,7 +113,7 @@ export class UpdateQueue {
         resolve();
       };
       const waiter: Waiter = {
-        callbackMs: this.#callbackMs,
+        dueMs: this.#client.clock.now() + patienceFactor * this.#callbackMs,
         onTurnEnd: (wasOverlong) => {
           this.#overruns = wasOverlong ? this.#overruns + 1 : 0;
           if (this.#overruns >= overrunsMax) stop();
@@ -120,9 +138,8 @@ export class UpdateQueue {
     // This pause keeps the process alive for the waiters, and ends when the client is closed.
     void this.#client.sleep(2 * this.#attemptMs + attemptSlackMs, turn.ended.signal).then(() => {
       for (const waiter of queue) waiter.onTurnEnd(turn.isOverlong);
-      // The quickest callback goes first, because it would also win without the queue.
       let next: Waiter | undefined;
-      for (const waiter of queue) if (next === undefined || waiter.callbackMs + 1 < next.callbackMs) next = waiter;
+      for (const waiter of queue) if (next === undefined || waiter.dueMs < next.dueMs) next = waiter;
       if (next === undefined) queues.delete(this.#key);
       else next.onFirst();
     });

@@ -38,7 +38,7 @@ async function following() {
   const listeners = new Set();
   const member = {
     ...{ memberId: 1n, clusterId: 9n, leader: 2n, clock, raftStatus: () => ({ hardState: { term: 2 } }) },
-    membership: { member: (id) => ({ peerUrls: [`http://m${id}`] }), isRemoved: () => false },
+    membership: { member: (id) => (id === 0n ? undefined : { peerUrls: [`http://m${id}`] }), isRemoved: () => false },
     leases: { renewWithoutWaiting: (_id, done) => done({ ttl: 10 }) },
     onLeaderChange: (listener) => listeners.add(listener) && (() => listeners.delete(listener)),
     ...{ peerBecameActive() {}, peerDisconnected() {} },
