@@ -136,7 +136,7 @@ export const diagnosisWords = {
   keepVote: (member: string, missing: string): string =>
     `Do not stop ${member} yet: the quorum needs its vote. First bring back ${missing}. To check:`,
   checkLink: (member: string): string =>
-    `A member that has just started or joined needs some seconds to connect. If it lasts, check firewalls and peer certificates. On the host of ${member}, this must respond:`,
+    `A member that has just started or joined needs some seconds to connect. If it lasts, check firewalls and peer certificates. On the host of ${member}, this must respond. With peer TLS, add --cacert, --cert and --key with its peer files:`,
   updateUrls: (member: string): string =>
     `Only if ${member} has moved and no longer runs at its old peer URL, set PEER_URLS to its new ones:`,
   moveLeaderToJoin: (leader: string, member: string): string =>

@@ -360,7 +360,7 @@ export const healthWords = {
   checkLink: both(
     english.checkLink,
     (member) =>
-      `刚启动或刚加入的成员需要几秒钟才能建立连接。如果问题持续，请检查防火墙和 peer 证书。在 ${member} 的主机上，以下命令应有响应：`,
+      `刚启动或刚加入的成员需要几秒钟才能建立连接。如果问题持续，请检查防火墙和 peer 证书。在 ${member} 的主机上，以下命令应有响应。如果使用 peer TLS，请加上 --cacert、--cert 和 --key，并指向它的 peer 文件：`,
   ),
   keepVote: both(
     english.keepVote,
