@@ -36,6 +36,7 @@ function openKeepAlive(call: FakeCall) {
   const services = leaseServices({
     headerFields: () => ({}),
     mvcc: { currentRevision: () => 1 },
+    clock: { now: () => 0 },
     requests: { whenKeysAllowed: (_context, _access, _keys, done) => done() },
     leases: { renew: (_id, done) => done({ ttl: 5 }) },
   });
