@@ -12,7 +12,8 @@ const seeds = inject("isFullCount") ? [1, 2, 3] : [1];
 const forGood = { losesPower: false, downMs: 1e9 };
 
 async function started(seed: number, overrides: Overrides = {}) {
-  const scenario = new Scenario(seed, { preVote: true, ...overrides });
+  // A takeover would rightly move the lead away from a cut link.
+  const scenario = new Scenario(seed, { preVote: true, takeovers: false, ...overrides });
   const leader = await scenario.leader();
   const { nodes, fabric } = scenario.cluster;
   await scenario.until("all serve", 5000, () => nodes.every((node) => node.serving));
