@@ -278,7 +278,8 @@ test("a compaction without any room waits, says why, and ends once there is room
 test.each([
   { mebibytes: 128, warns: true },
   { mebibytes: 161, warns: false },
-  { mebibytes: 3 * 80, warns: false },
+  // The advised size has room for the WAL too, which is small here.
+  { mebibytes: 3 * 80 + 64, warns: false },
 ])(
   "with hot keys among values that do not compress, a disk of $mebibytes MiB for a quota of 80 warns: $warns",
   async (disk) => {
@@ -295,6 +296,6 @@ test.each([
       }
     };
     await expect(fill()).rejects.toThrow("database space exceeded");
-    if (disk.mebibytes === 3 * 80) await client.maintenance.defragment();
+    if (disk.mebibytes > 3 * 80) await client.maintenance.defragment();
   },
 );

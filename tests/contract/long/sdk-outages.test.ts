@@ -56,7 +56,7 @@ describe.concurrent(`the SDK through outages of ${subject.name}`, () => {
     expect([view.revision, Object.fromEntries(view)]).toEqual([old.revision, { kept: "1", rewritten: "after" }]);
   });
 
-  it("does not confirm a view while its member has no leader", async ({ onTestFinished }) => {
+  it("does not confirm a view while its member has no leader", async ({ expect, onTestFinished }) => {
     const trio = await Trio.start({ name: "leaderless", command });
     onTestFinished(() => trio.close());
     await using etcd = connect(trio.leader.endpoint, { timeoutMs: 60_000 });
