@@ -2,6 +2,7 @@
  * The frames that manage a connection: SETTINGS, PING, GOAWAY and WINDOW_UPDATE. They are validated and applied here.
  * Source: RFC 9113 §6.5 to §6.9.
  */
+import { BandwidthPings } from "./bandwidth-pings.js";
 import { type ControlFrames, pingPurpose } from "./control-frames.js";
 import type { FloodGuard } from "./flood-guard.js";
 import type { ConnectionLimits, LimitName } from "./limits.js";
@@ -66,6 +67,7 @@ export class ConnectionFrames {
   readonly #control: ControlFrames;
   readonly #guard: FloodGuard;
   readonly #pingPolicy: PingPolicy;
+  readonly #bandwidthPings = new BandwidthPings();
   #largestPeerWindowBytes: number = initialWindowBytes;
 
   constructor(owner: ConnectionFramesOwner, parts: ConnectionFramesParts) {
@@ -122,12 +124,15 @@ export class ConnectionFrames {
       else this.#guard.countIdleFrame();
       return;
     }
-    this.#control.pingAck(bytes, start, end);
     if (!this.#isServer) {
+      this.#control.pingAck(bytes, start, end);
       this.#guard.countIdleFrame();
       return;
     }
-    const { wrote } = this.#scheduler;
+    const { wrote, takenBytes, framedBytes } = this.#scheduler;
+    if (this.#bandwidthPings.mayWait(bytes, start, takenBytes + framedBytes))
+      this.#control.pingAckLater(bytes, start, end);
+    else this.#control.pingAck(bytes, start, end);
     this.#scheduler.wrote = false;
     if (!this.#pingPolicy.allows(this.#owner.now(), { wrote, streams: this.#table.size })) {
       this.#owner.reportLimit("pings");

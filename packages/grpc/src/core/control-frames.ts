@@ -51,6 +51,15 @@ export class ControlFrames {
     this.#scheduler.target.set(bytes.subarray(start, end), at);
   }
 
+  /** As `pingAck`, behind the next output. Only one acknowledgement waits. */
+  pingAckLater(bytes: Uint8Array, start: number, end: number): void {
+    if (this.#scheduler.appendix !== undefined) return this.pingAck(bytes, start, end);
+    const frame = new Uint8Array(frameHeaderBytes + 8);
+    writeFrameHeader(frame, 0, 8, FrameType.ping, Flag.ack, 0);
+    frame.set(bytes.subarray(start, end), frameHeaderBytes);
+    this.#scheduler.appendix = frame;
+  }
+
   goAway(lastStreamId: number, code: ErrorCode, debug: string): void {
     const text = latin1Bytes(debug);
     const at = this.#reserve(FrameType.goAway, 0, 0, 8 + text.length);

@@ -61,6 +61,8 @@ export class SendScheduler {
   target: Uint8Array = new Uint8Array(0);
   /** Headers or data have been written since the owner has set this to false. */
   wrote = false;
+  /** A control frame that follows the next output, and causes no write of its own. */
+  appendix: Uint8Array | undefined;
   /** All bytes that the socket has written. */
   takenBytes = 0;
   /** All bytes that have left the streams' backlogs in DATA frames. */
@@ -274,6 +276,11 @@ export class SendScheduler {
       }
       // Sinks may send more from this callback, so the loop runs once more.
     } while (this.#reportWritable() && this.framedBytes < this.#limits.socketBytesMax);
+    if (this.appendix !== undefined && this.#output.sizeBytes > 0) {
+      const at = this.#output.reserve(this.appendix.length);
+      this.#output.bytes.set(this.appendix, at);
+      this.appendix = undefined;
+    }
     if (!this.#socketGone) this.#hold(this.#output.sizeBytes);
     return this.#output.take();
   }

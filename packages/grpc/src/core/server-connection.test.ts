@@ -506,6 +506,49 @@ describe("keepalive", () => {
   });
 });
 
+describe("the pings with which Go's client estimates the bandwidth", () => {
+  const estimate = frame(FrameType.ping, 0, 0, Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7));
+  const types = (server) => server.frames().map(({ type }) => type);
+
+  function streaming() {
+    const server = MemoryServer.started(echo);
+    server.receive(headers(1, requestPairs("/test.Echo/Bidi")), data(1, message("x")));
+    server.frames();
+    return server;
+  }
+
+  it("are acknowledged behind the next output, and cause no write", () => {
+    const server = streaming();
+    for (let i = 0; i < 5; i++) {
+      server.receive(estimate);
+      expect(types(server)).toEqual([]);
+      server.receive(data(1, message("x")));
+      const [response, ack, ...rest] = server.frames();
+      expect([response.type, ack.type, ack.flags, rest]).toEqual([FrameType.data, FrameType.ping, 1, []]);
+      expect([...ack.payload]).toEqual([2, 4, 16, 16, 9, 14, 7, 7]);
+    }
+  });
+
+  it("are all acknowledged when another ping arrives", () => {
+    for (const other of [ping(1), estimate]) {
+      const server = streaming();
+      server.receive(estimate);
+      server.receive(other);
+      expect(types(server)).toEqual([FrameType.ping, FrameType.ping]);
+    }
+  });
+
+  it("are acknowledged at once on a connection that has carried a large response", () => {
+    const server = streaming();
+    for (const text of ["x".repeat(16_370), "x", "x"]) {
+      server.receive(data(1, message(text)));
+      server.frames();
+      server.receive(estimate);
+      expect(types(server)).toEqual([FrameType.ping]);
+    }
+  });
+});
+
 describe("graceful end", () => {
   it("says goodbye twice, lets calls finish, and refuses later ones silently", () => {
     const server = MemoryServer.started(echo);
