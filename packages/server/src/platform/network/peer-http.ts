@@ -20,8 +20,8 @@ import type { Listener, Network, PeerStream, PostRequest, ServedBody, ServedRequ
 import type { ClientLimit } from "../../refusal.js";
 import { handshakeFault } from "../../tls/handshake-faults.js";
 import { ChunkWriter } from "./chunk-writer.js";
-import { flatten, headerBytesMax, limitConnecting, PeerPosts, placeOf } from "./peer-posts.js";
-import { connectTo, openStream } from "./peer-stream.js";
+import { limitConnecting, PeerPosts, placeOf } from "./peer-posts.js";
+import { connectTo, headBytesMax, openStream } from "./peer-stream.js";
 import { bindUrl, isOverTls } from "./ports.js";
 
 /** Certificates of the two roles; asked for at each connection, so that they can be rotated. */
@@ -194,7 +194,7 @@ function servePort(
     (socket) => onLimit("pipelined-requests", socket.remoteAddress ?? ""),
   );
   const options: http.ServerOptions = {
-    maxHeaderSize: headerBytesMax,
+    maxHeaderSize: headBytesMax,
     headersTimeout: limits.headersTimeoutMs,
     keepAliveTimeout: limits.keepAliveTimeoutMs,
     connectionsCheckingInterval: limits.checkIntervalMs,
@@ -235,4 +235,12 @@ function servePort(
       server.close();
     },
   };
+}
+
+function flatten(headers: http.IncomingHttpHeaders): Record<string, string> {
+  const flat: Record<string, string> = {};
+  for (const [name, value] of Object.entries(headers)) {
+    if (value !== undefined) flat[name] = Array.isArray(value) ? value.join(", ") : value;
+  }
+  return flat;
 }

@@ -35,7 +35,7 @@ export interface PeerConnection {
   onData: (bytes: Uint8Array) => void;
 }
 
-const headBytesMax = 16 * 1024;
+export const headBytesMax: number = 16 * 1024;
 /** Most connections are refused, or carry only small messages. */
 const firstSlabBytes = 64 * 1024;
 const slabBytes = 1 << 20;
