@@ -17,9 +17,9 @@ describe(`competing updates with ${subject.name}`, () => {
   afterAll(() => server?.close());
 
   /** `attemptMs` replaces the times that an attempt may hold up the others. They are constant, because the clock stands still. */
-  function counters(attemptMs) {
+  function counters(attemptMs, callbackMs = attemptMs) {
     const setTimer = (delayMs, callback) =>
-      nodeClock.setTimer(delayMs === 20 || delayMs === 250 ? attemptMs : delayMs, callback);
+      nodeClock.setTimer({ 20: callbackMs, 250: attemptMs }[delayMs] ?? delayMs, callback);
     const transport = new SocketTransport({ endpoints: [server.endpoint], clock: nodeClock, dialTimeoutMs: 60_000 });
     const etcd = new Etcd(new EtcdClient({ transport, clock: { ...nodeClock, setTimer, now: () => 0 }, timeoutMs: 0 }));
     onTestFinished(() => etcd.close());
@@ -64,6 +64,23 @@ describe(`competing updates with ${subject.name}`, () => {
     const hanging = times(50, () => keys.update("a", () => new Promise(() => {})));
     await Promise.race([hanging, times(5, () => keys.update("a", increment))]);
     expect((await keys.get("a")).value).toBe(5);
+  });
+
+  it("many callbacks that hang do not end the turns of the others", async () => {
+    const keys = counters(Number.POSITIVE_INFINITY, 20).keys();
+    for (let i = 0; i < 12; i++) {
+      let own = 0;
+      void keys.update("a", (value) => (own++ === 0 ? increment(value) : new Promise(() => {})));
+    }
+    let attempts = 0;
+    await times(100, () =>
+      keys.update("a", (value) => {
+        attempts++;
+        return increment(value);
+      }),
+    );
+    expect((await keys.get("a")).value).toBeGreaterThanOrEqual(100);
+    expect(attempts).toBeLessThanOrEqual(250);
   });
 
   /** Its first attempt conflicts, so its second has to wait. */

@@ -11,32 +11,37 @@ const callbackSlackMs = 20;
 const callbackMsMax = 250;
 /** Likewise for the whole attempt, whose member may have stopped responding. */
 const attemptSlackMs = 250;
-/** A call that has waited for this many overlong attempts in a row does without the queue from then on. */
-const overrunsMax = 4;
+/**
+ * After more overlong attempts in a row, each lets twice as many waiters try without a turn as the last one did. So many callbacks
+ * that hang are soon out of the way, and few of the other calls compete with each other.
+ */
+const toleratedOverruns = 2;
 /** A quick callback would also win without the queue. So a call lets later ones pass for this many times as long as its callback took. */
 const patienceFactor = 100;
 
 interface Waiter {
   /** The waiter with the earliest time goes first. */
   readonly dueMs: number;
-  /** Called when an attempt ahead of it has ended its turn. */
-  onTurnEnd(wasOverlong: boolean): void;
   onFirst(): void;
   /** Lets it try without a turn. */
   release(): void;
 }
 
-/** The waiters by key. A key is listed while an attempt has the turn. */
-const queuesOf: WeakMap<EtcdClient, Map<string, Set<Waiter>>> = new WeakMap();
+interface Queue {
+  readonly waiters: Set<Waiter>;
+  /** An attempt has lost although it had the turn. */
+  isOvertaken: boolean;
+  /** Overlong attempts in a row. */
+  overruns: number;
+}
 
-/** Queues in which an attempt has lost although it had the turn. */
-const overtaken: WeakSet<Set<Waiter>> = new WeakSet();
+/** The queues by key. A key is listed while an attempt has the turn. */
+const queuesOf: WeakMap<EtcdClient, Map<string, Queue>> = new WeakMap();
 
 /** The place of one call of `update` among the others for its key. */
 export class UpdateQueue {
   readonly #client: EtcdClient;
   readonly #key: string;
-  #overruns = 0;
   #isRetry = false;
   #attemptBeganMs: number;
   #attemptMs = 0;
@@ -54,9 +59,9 @@ export class UpdateQueue {
   /** Resolves when the call may try again: at the latest after half of its remaining time, or when the signal is aborted. */
   async enter(signal: AbortSignal, remainingMs: number | undefined): Promise<void> {
     this.#isRetry = true;
-    if (this.#overruns < overrunsMax && !signal.aborted) {
+    if (!signal.aborted) {
       const queue = this.#queue;
-      if (queue === undefined) this.#begin(new Set());
+      if (queue === undefined) this.#begin({ waiters: new Set(), isOvertaken: false, overruns: 0 });
       else await this.#wait(queue, signal, remainingMs);
     }
     this.#attemptBeganMs = this.#client.clock.now();
@@ -78,11 +83,10 @@ export class UpdateQueue {
 
   /** Whether a first attempt must not write. A caller that updates in a loop would otherwise beat every attempt from the queue. */
   get mustGiveWay(): boolean {
-    const queue = this.#queue;
-    return !this.#isRetry && queue !== undefined && overtaken.has(queue);
+    return !this.#isRetry && this.#queue?.isOvertaken === true;
   }
 
-  get #queue(): Set<Waiter> | undefined {
+  get #queue(): Queue | undefined {
     return queuesOf.get(this.#client)?.get(this.#key);
   }
 
@@ -90,11 +94,11 @@ export class UpdateQueue {
   leave(outcome: "conflict" | "no write" | "written"): void {
     const queue = this.#queue;
     if (outcome === "conflict" && this.#turn?.ended.signal.aborted === false && queue !== undefined)
-      overtaken.add(queue);
+      queue.isOvertaken = true;
     this.#attemptMs = this.#client.clock.now() - this.#attemptBeganMs;
     // Retries that find nothing to write do not compete, so each of them lets two others begin.
     if (this.#isRetry && outcome === "no write") {
-      const [first, second] = queue ?? [];
+      const [first, second] = queue?.waiters ?? [];
       first?.release();
       if (this.#turn === undefined) second?.release();
     }
@@ -104,20 +108,16 @@ export class UpdateQueue {
     this.#turn = undefined;
   }
 
-  #wait(queue: Set<Waiter>, signal: AbortSignal, remainingMs: number | undefined): Promise<void> {
+  #wait(queue: Queue, signal: AbortSignal, remainingMs: number | undefined): Promise<void> {
     return new Promise((resolve) => {
       const stop = (): void => {
-        queue.delete(waiter);
+        queue.waiters.delete(waiter);
         timer?.cancel();
         signal.removeEventListener("abort", stop);
         resolve();
       };
       const waiter: Waiter = {
         dueMs: this.#client.clock.now() + patienceFactor * this.#callbackMs,
-        onTurnEnd: (wasOverlong) => {
-          this.#overruns = wasOverlong ? this.#overruns + 1 : 0;
-          if (this.#overruns >= overrunsMax) stop();
-        },
         release: stop,
         onFirst: () => {
           stop();
@@ -126,20 +126,22 @@ export class UpdateQueue {
       };
       const timer = remainingMs === undefined ? undefined : this.#client.clock.setTimer(remainingMs / 2, stop);
       signal.addEventListener("abort", stop);
-      queue.add(waiter);
+      queue.waiters.add(waiter);
     });
   }
 
-  #begin(queue: Set<Waiter>): void {
-    const queues = queuesOf.get(this.#client) ?? new Map<string, Set<Waiter>>();
+  #begin(queue: Queue): void {
+    const queues = queuesOf.get(this.#client) ?? new Map<string, Queue>();
     queuesOf.set(this.#client, queues.set(this.#key, queue));
     const turn = { ended: new AbortController(), isOverlong: true };
     this.#turn = turn;
     // This pause keeps the process alive for the waiters, and ends when the client is closed.
     void this.#client.sleep(2 * this.#attemptMs + attemptSlackMs, turn.ended.signal).then(() => {
-      for (const waiter of queue) waiter.onTurnEnd(turn.isOverlong);
+      queue.overruns = turn.isOverlong ? queue.overruns + 1 : 0;
+      const doublings = queue.overruns - toleratedOverruns;
+      if (doublings > 0) for (const waiter of [...queue.waiters].slice(0, 2 ** doublings)) waiter.release();
       let next: Waiter | undefined;
-      for (const waiter of queue) if (next === undefined || waiter.dueMs < next.dueMs) next = waiter;
+      for (const waiter of queue.waiters) if (next === undefined || waiter.dueMs < next.dueMs) next = waiter;
       if (next === undefined) queues.delete(this.#key);
       else next.onFirst();
     });
