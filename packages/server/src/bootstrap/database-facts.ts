@@ -5,6 +5,7 @@ import { type Backend, type Membership, readApplied } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import { type Database, tableNames } from "../database.js";
 import { readOwner } from "../storage/backend/owner.js";
+import { hasAppliedOnlyFounding } from "../storage/founding-term.js";
 import { withAdvice } from "../storage/recovery-advice.js";
 import type { DatabaseFacts } from "./matching-snapshot-record.js";
 
@@ -16,8 +17,7 @@ export function databaseFacts(
 ): DatabaseFacts {
   const applied = readApplied(backend);
   let isRestored = false;
-  // The first leader has term 2, so no entry before it writes a key. Go etcd before 3.5 stores no term.
-  if (applied.index === 0 || applied.term === 1) {
+  if (applied.index === 0 || hasAppliedOnlyFounding(applied)) {
     database.scan(tableNames.indexOf("key"), emptyBytes, undefined, () => {
       if (applied.index === 0)
         throw new BootstrapError(withAdvice(`${description} is incomplete: it has keys, but no applied index`));

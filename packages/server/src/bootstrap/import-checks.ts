@@ -10,6 +10,7 @@ import { ConfChangeType, EntryType } from "@etcd-ts/raft";
 import { faultOfRequest, type Membership } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import { hexId } from "../peers/identity.js";
+import { isRestoredWithoutElection } from "../storage/founding-term.js";
 import { upgradeFirst, withAdvice } from "../storage/recovery-advice.js";
 import type { LogContents } from "../storage/wal/log-reader.js";
 import type { SnapshotMark } from "../storage/wal/messages.js";
@@ -32,15 +33,11 @@ const startFormer = "start the former etcd again, which needs no conversion";
  * version could not use the directory after the import either. Throws `BootstrapError`.
  */
 export function refuseOlderCluster(data: ImportedData): void {
-  if (isFreshlyRestored(data) || !isOlderCluster(data)) return;
+  // Until the first election after a restore, the cluster version is that of the snapshot's cluster.
+  if (isRestoredWithoutElection(data.log.hardState, data.mark) || !isOlderCluster(data)) return;
   const finding = `${data.dataDir} belongs to a cluster of etcd 3.5 or older, and only data of 3.6 and 3.7 can be imported`;
   const absent = "the cluster's version rises only while all members run, so start or remove those that are down";
   throw new BootstrapError(withAdvice(finding, `${startFormer}; ${absent}; ${upgradeFirst}`));
-}
-
-/** The first election begins term 2. Until then, the cluster version is that of the snapshot's cluster. */
-function isFreshlyRestored({ log, mark }: ImportedData): boolean {
-  return log.hardState.term <= 1 && mark.index > 0;
 }
 
 function isOlderCluster({ membership, index, log }: ImportedData): boolean {

@@ -9,6 +9,7 @@ import { decodeConfChange } from "@etcd-ts/api/raftpb";
 import { ConfChangeType, type Entry, EntryType } from "@etcd-ts/raft";
 import { BootstrapError, LostRecordsError } from "../config/bootstrap-error.js";
 import type { Digest, Disk } from "../env.js";
+import { isFoundingEntry } from "../storage/founding-term.js";
 import { replaceOrKeepDatabase, withAdvice } from "../storage/recovery-advice.js";
 import { WalError } from "../storage/wal/errors.js";
 import {
@@ -130,8 +131,7 @@ async function earlierRecord(
     const { entries, laterMarks } = await readLog(disk, digest, directory, segments, mark, read);
     const isReachedByEntries = (later: SnapshotMark): boolean => {
       const entry = entries[later.index - mark.index - 1];
-      const isRestored = entry?.term === 1 && entry.type === EntryType.confChange;
-      return entry?.term === later.term && !isRestored;
+      return entry?.term === later.term && !isFoundingEntry(entry);
     };
     return [last, ...laterMarks.filter((later) => later.index < last.index)].every(isReachedByEntries)
       ? mark

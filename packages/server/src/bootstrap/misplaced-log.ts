@@ -8,6 +8,7 @@ import { equalBytes } from "@etcd-ts/api";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
+import { isRestoreRecord } from "../storage/founding-term.js";
 import { withAdvice } from "../storage/recovery-advice.js";
 import { WalError } from "../storage/wal/errors.js";
 import { findLatestMark, listSegments, readLog } from "../storage/wal/log-reader.js";
@@ -37,13 +38,13 @@ export async function refuseMisplacedLog(
   );
 }
 
-/** A restore writes a snapshot record in term 1, and the first election is for term 2. */
+/** Whether the log ends with a restore's snapshot record. */
 async function isAsRestored({ disk, digest }: Env, directory: string): Promise<boolean> {
   const segments = await listSegments(disk, directory);
   if (segments.length !== 1) return false;
   try {
     const mark = await findLatestMark(disk, digest, directory);
-    return mark.term === 1 && (await readLog(disk, digest, directory, segments, mark)).lastIndex === mark.index;
+    return isRestoreRecord(mark) && (await readLog(disk, digest, directory, segments, mark)).lastIndex === mark.index;
   } catch (error) {
     if (error instanceof WalError) return false;
     throw error;

@@ -14,6 +14,7 @@ import { readOwner, writeOwner } from "../storage/backend/owner.js";
 import type { CheckpointFacts } from "../storage/checkpoint/checkpointer.js";
 import { loadCheckpoint } from "../storage/checkpoint/load-checkpoint.js";
 import { describeRecordedDamage } from "../storage/data-record.js";
+import { hasAppliedOnlyFounding } from "../storage/founding-term.js";
 import { explainWalError } from "../storage/recovery-advice.js";
 import { finishSwitch } from "../storage/snapshot/finish-switch.js";
 import { databaseFacts } from "./database-facts.js";
@@ -73,7 +74,7 @@ async function open(
     const { membership } = state;
     refuseNewerData(live.backend, membership);
     const facts = databaseFacts(found, live.backend, membership);
-    if (facts.applied.term === 1) await refuseMisplacedLog(env, config, facts.owner);
+    if (hasAppliedOnlyFounding(facts.applied)) await refuseMisplacedLog(env, config, facts.owner);
     log = await openLog(env, directories, config, { facts, membership, isImported: found.isImported }, options.log);
     const { metadata, lastIndex } = log.wal;
     const { owner } = facts;

@@ -2,8 +2,9 @@
 
 import { compareBytes, emptyBytes } from "@etcd-ts/api";
 import { decodeConfChange } from "@etcd-ts/api/raftpb";
-import { ConfChangeType, type Entry, EntryType } from "@etcd-ts/raft";
+import { ConfChangeType, type Entry } from "@etcd-ts/raft";
 import { DiskError, type Env } from "../env.js";
+import { isFoundingEntry, isRestoreRecord } from "../storage/founding-term.js";
 import { WalError } from "../storage/wal/errors.js";
 import { listSegments, readSegment } from "../storage/wal/log-reader.js";
 import { readEntry, readHardState, readSnapshotMark } from "../storage/wal/messages.js";
@@ -27,7 +28,7 @@ export class LogTail {
   entries: Entry[] = [];
   /** The highest index that the log's records call committed. */
   commitIndex = 0;
-  /** A restore writes a snapshot record of term 1, which no leader has. The database then has keys that no entry wrote. */
+  /** The log has the snapshot record of a restore. The database then has keys that no entry wrote. */
   isRestored = false;
 
   /** Reads the segments that can have the entry `index` or later ones. After a damaged segment, the next one begins a new run. */
@@ -107,7 +108,7 @@ export class LogTail {
       const entry = this.entryAt(mark.index);
       if (mark.index > this.last.index || (entry !== undefined && entry.term !== mark.term)) this.entries = [];
       this.mark = mark;
-      this.isRestored ||= mark.term === 1;
+      this.isRestored ||= isRestoreRecord(mark);
       this.commitIndex = Math.max(this.commitIndex, mark.index);
     }
     if (type !== RecordType.entry) return undefined;
@@ -125,10 +126,10 @@ export class LogTail {
  * Each founder writes the entries of term 1 by itself. They add the same ids in the same order, but the names, the URLs and
  * the JSON around them follow its own configuration and release.
  */
-function founderAddedBy({ type, term, data = emptyBytes }: Entry): bigint | undefined {
-  if (term !== 1 || type !== EntryType.confChange) return undefined;
+function founderAddedBy(entry: Entry): bigint | undefined {
+  if (!isFoundingEntry(entry)) return undefined;
   try {
-    const change = decodeConfChange(data);
+    const change = decodeConfChange(entry.data ?? emptyBytes);
     return change.type === ConfChangeType.addNode ? change.nodeId : undefined;
   } catch {
     // It counts as different.

@@ -29,6 +29,7 @@ import { BatchWriter } from "../backend/batch.js";
 import { nextDatabase, switchDatabase } from "../backend/directory.js";
 import { writeOwner } from "../backend/owner.js";
 import { restoredSource, unconfirmedRecord, writeDataRecord } from "../data-record.js";
+import { foundingTerm } from "../founding-term.js";
 import { newLogMetadata } from "../wal/metadata.js";
 import { Wal } from "../wal/wal.js";
 import { importImage, importRows } from "./import-image.js";
@@ -258,8 +259,8 @@ async function fillLog(wal: Wal, { members }: NewCluster): Promise<void> {
   try {
     const entries = members.map((member, i): Entry => addingEntry(member, i + 1));
     const vote = members[0]?.id ?? 0n;
-    await wal.save({ term: 1, vote, commit: entries.length }, entries);
-    await wal.saveSnapshot({ index: entries.length, term: 1, confState: confStateOf(members) });
+    await wal.save({ term: foundingTerm, vote, commit: entries.length }, entries);
+    await wal.saveSnapshot({ index: entries.length, term: foundingTerm, confState: confStateOf(members) });
   } finally {
     await wal.close();
   }
@@ -268,7 +269,7 @@ async function fillLog(wal: Wal, { members }: NewCluster): Promise<void> {
 function addingEntry(member: ClusterMember, index: number): Entry {
   const change = { type: confChangeAddNode, nodeId: member.id, context: encodeUtf8(stringifyMember(member)) } as const;
   const data = messageBytes({ size: sizeConfChange, encode: encodeConfChange }, change);
-  return { type: EntryType.confChange, term: 1, index, data };
+  return { type: EntryType.confChange, term: foundingTerm, index, data };
 }
 
 const membersTable = tableNames.indexOf("members");
