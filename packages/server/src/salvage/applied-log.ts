@@ -45,7 +45,8 @@ export async function* rowsOfAppliedLog(
   const runs = tails.map(({ entries }) => entries.filter(({ index }) => index <= applied));
   const found = loggedRows(source.rows, runs.flat(), env.codec.crc32c);
   if (found.length > 0) {
-    yield { name, rows: { pieces: (table, lo, hi) => (table === keyTable ? rowsBetween(found, lo, hi) : []) } };
+    const pieces: StoredRows["pieces"] = (table, lo, hi) => (table === keyTable ? rowsBetween(found, lo, hi) : []);
+    yield { name, rows: { pieces }, isUnreliable: true };
   }
   for (const { rows, entries } of earlierStates(source.rows, runs)) {
     await env.disk.makeDirectory(scratchDirectory);

@@ -21,3 +21,7 @@ export function keyNamed(key: string): SalvageFinding["parts"] {
 
 /** It ends a finding whose name was read from the damaged row, and is confirmed by nothing else. */
 export const nameCaveat = "; the name may be wrong";
+
+/** The reason why a row with `isUncertain` is reported. */
+export const onlyChecksum =
+  "its row is damaged, and the row that replaces it may be another one with the same checksum";

@@ -12,7 +12,7 @@ import { bytesFromLatin1, compareBytes, latin1FromBytes } from "@etcd-ts/api";
 import { decodeRecord, encodeTombstone, KeyIndex, RecordHead, type StoredRecord } from "@etcd-ts/store/internal";
 import { isTombstoneKey, readMain, readSub, writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import type { Codec } from "../storage/blocks/block.js";
-import { keyNamed, nameCaveat, type Report, type SalvageFinding } from "./findings.js";
+import { keyNamed, nameCaveat, onlyChecksum, type Report, type SalvageFinding } from "./findings.js";
 import { type Gap, rowChecksum, type StoredRow, withFlipUndone } from "./stored-rows.js";
 
 export interface Revision {
@@ -36,7 +36,7 @@ export interface Compaction {
   readonly finished: number | undefined;
 }
 
-const ambiguity = "its row is damaged, and the value that replaces it may be another one with the same checksum";
+const unconfirmedDeletion = `it is deleted: ${onlyChecksum}`;
 const latest = Number.MAX_SAFE_INTEGER;
 /** How many keys are tried for all damaged rows together: about a minute. Further rows count as unknown. */
 const searchedKeysMax = 100_000_000;
@@ -99,9 +99,9 @@ export class KeySurvey {
     const before = this.lost.get(key);
     if (before !== undefined && (tombstone || before.created === record.createRevision)) before.isNameInDoubt = false;
     this.#set(key, { main, sub }, tombstone ? undefined : { created: record.createRevision, version: record.version });
-    if (row.isAmbiguous === true && !tombstone) this.uncertain.set(key, ambiguity);
     const reason = contradiction ?? suspicion;
     if (reason !== undefined && !tombstone) this.uncertain.set(key, reason);
+    if (row.isUncertain === true && key !== "") this.uncertain.set(key, tombstone ? unconfirmedDeletion : onlyChecksum);
     // The row may be that of another key, which then has an older value.
     if (reason !== undefined) this.#doubtBefore(main, reason);
   }
@@ -130,7 +130,7 @@ export class KeySurvey {
       if (!index.locate(slot, latest) || index.located.main > revision) return true;
       const key = index.keyOf(slot);
       const known = checkpoint.slotOf(key);
-      if (areValuesVerified && this.uncertain.get(key) !== ambiguity) this.uncertain.delete(key);
+      if (areValuesVerified && this.uncertain.get(key) !== onlyChecksum) this.uncertain.delete(key);
       if (known >= 0 && checkpoint.locate(known, revision)) return true;
       this.#deleted.add(key);
       this.lost.delete(key);
@@ -155,8 +155,11 @@ export class KeySurvey {
     if (areValuesVerified && this.doubt !== undefined && this.doubt.main <= revision) this.doubt = undefined;
   }
 
-  /** Reports the lost puts that were not their key's last. It is called after all rows. */
-  reportEarlierValues(): void {
+  /** Reports uncertain deletions, and the lost puts that were not their key's last. It is called after all rows. */
+  reportAbsentRows(): void {
+    for (const [key, reason] of this.uncertain) {
+      if (reason === unconfirmedDeletion) this.#report("uncertain", ...keyNamed(key), `: ${reason}`);
+    }
     // The checkpoint may have given a row another name than it has here.
     const last = new Set([...this.lost.values()].map(({ main, sub }) => `${main}.${sub}`));
     for (const [key, put] of this.#lostPuts) {

@@ -1,10 +1,10 @@
 /**
  * A damaged row may have been written by a put that a log still has. The put gives its key, value and lease, and the rows
  * before it give its revisions. A row that is put together in this way counts only if it matches the stored checksum.
- * The log also has puts that were refused, and may lack the right one, so a match can be ambiguous.
+ * The log also has puts that were refused, and may lack the right one, so these rows are an unreliable source.
  */
 
-import { equalBytes, latin1FromBytes, messageBytes } from "@etcd-ts/api";
+import { latin1FromBytes, messageBytes } from "@etcd-ts/api";
 import type { PutRequest } from "@etcd-ts/api/etcdserverpb";
 import { encodeKeyValue, sizeKeyValue } from "@etcd-ts/api/mvccpb";
 import type { Entry } from "@etcd-ts/raft";
@@ -12,9 +12,8 @@ import { decodeRecord, RecordHead } from "@etcd-ts/store/internal";
 import { isTombstoneKey, readMain } from "@etcd-ts/store/internal/rows";
 import type { Codec } from "../storage/blocks/block.js";
 import { keyTable } from "../storage/checksums/verify-tables.js";
-import { embedsCrc } from "./embedded-crc.js";
-import { isTransaction, putsOf } from "./replay.js";
-import { rowChecksum, rowsIn, type StoredRow, type StoredRows } from "./stored-rows.js";
+import { putsOf } from "./replay.js";
+import { differingBytes, rowChecksum, rowsIn, type StoredRow, type StoredRows } from "./stored-rows.js";
 
 interface Life {
   readonly createRevision: number;
@@ -25,7 +24,6 @@ interface Life {
 const candidatesMax = 1500;
 /** Between the puts of two rows lie those that had no effect, and those whose rows were compacted. */
 const followersMax = 500;
-const crcBytes = 4;
 
 /** The damaged rows of `stored` that the entries explain, in order. */
 export function loggedRows(stored: StoredRows, entries: readonly Entry[], crc32c: Codec["crc32c"]): StoredRow[] {
@@ -34,19 +32,13 @@ export function loggedRows(stored: StoredRows, entries: readonly Entry[], crc32c
   const head = new RecordHead();
   const found: StoredRow[] = [];
   let previous = "";
-  /** The record of `previous`, unless it is ambiguous. */
-  let previousRecord: Uint8Array | undefined;
   for (const row of rowsIn(stored, keyTable)) {
     if (isTombstoneKey(row.key)) continue;
     const match = row.isDamaged ? rebuilt(row, puts, previous, lives, crc32c) : undefined;
-    // If the log has the put of the row before, it should have this row's put too.
-    const isInLog: boolean =
-      match !== undefined && previousRecord !== undefined && puts.hasPutOf(previous, previousRecord);
-    const known: StoredRow = match === undefined ? row : mostSimilar(row, { match, isInLog }, puts, crc32c);
+    const known = match === undefined ? row : mostSimilar(row, match, puts, crc32c);
     if (known.isDamaged || !head.read(known.value)) continue;
     if (row.isDamaged) found.push(known);
     previous = latin1FromBytes(known.value, head.keyStart, head.keyEnd);
-    previousRecord = known.isAmbiguous === true || !puts.has(previous) ? undefined : known.value.slice();
     if (puts.has(previous)) lives.set(previous, { createRevision: head.createRevision, version: head.version });
   }
   return found;
@@ -83,41 +75,26 @@ function rebuilt(
   return undefined;
 }
 
-/** Chooses among the puts that have the checksum of `match`. Returns the damaged row if not even the key is certain. */
-function mostSimilar(
-  row: StoredRow,
-  { match, isInLog }: { readonly match: Uint8Array; readonly isInLog: boolean },
-  puts: LoggedPuts,
-  crc32c: Codec["crc32c"],
-): StoredRow {
+/** Of the records that have the checksum of `match`, chooses the one that is closest to the damaged row. */
+function mostSimilar(row: StoredRow, match: Uint8Array, puts: LoggedPuts, crc32c: Codec["crc32c"]): StoredRow {
   const record = decodeRecord(match);
+  const head = new RecordHead();
+  // Names can share a checksum too, so the row's own name is tried with each value.
+  const named = head.read(row.value) ? row.value.subarray(head.keyStart, head.keyEnd) : record.key;
   let best = { value: match, distance: differingBytes(match, row.value) };
-  let hasOthers = false;
-  for (const { key, value } of puts.withChecksumOf(record)) {
-    const bytes = messageBytes({ size: sizeKeyValue, encode: encodeKeyValue }, { ...record, key, value });
-    if (bytes.length !== match.length || rowChecksum(crc32c, row.key, bytes) !== row.checksum) continue;
-    hasOthers ||= !equalBytes(bytes, match);
-    const distance = differingBytes(bytes, row.value);
-    if (distance < best.distance) best = { value: bytes, distance };
+  for (const put of puts.withChecksumOf(record)) {
+    for (const key of [put.key, named]) {
+      const bytes = messageBytes({ size: sizeKeyValue, encode: encodeKeyValue }, { ...record, key, value: put.value });
+      if (bytes.length !== match.length || rowChecksum(crc32c, row.key, bytes) !== row.checksum) continue;
+      const distance = differingBytes(bytes, row.value);
+      if (distance < best.distance) best = { value: bytes, distance };
+    }
   }
-  const mended = { ...row, value: best.value, isDamaged: false };
-  // To come this close to a wrong value, the damage would have had to produce three bytes of that value's CRC.
-  if (best.distance <= 1) return mended;
-  if (embedsCrc(record.key)) return row;
-  // Whatever the seed or the header, a refused value that ends in its CRC ends differently from the written one.
-  const end = sizeKeyValue({ ...record, lease: 0n });
-  const endsAlike = equalBytes(match.subarray(end - crcBytes, end), row.value.subarray(end - crcBytes, end));
-  const mayBeRefused = !endsAlike && puts.isConditional(record);
-  return { ...mended, isAmbiguous: hasOthers || !isInLog || mayBeRefused || embedsCrc(record.value) };
-}
-
-function differingBytes(one: Uint8Array, other: Uint8Array): number {
-  return one.reduce((count, byte, at) => count + Number(byte !== other[at]), 0);
+  return { ...row, value: best.value, isDamaged: false };
 }
 
 class LoggedPuts {
   readonly #puts: readonly PutRequest[];
-  readonly #inTransactions = new Set<PutRequest>();
   /** The positions of each key's puts. */
   readonly #byKey = new Map<string, number[]>();
   readonly #crc32c: Codec["crc32c"];
@@ -125,11 +102,7 @@ class LoggedPuts {
   readonly #checksums: Int32Array;
 
   constructor(entries: readonly Entry[], crc32c: Codec["crc32c"]) {
-    this.#puts = entries.flatMap((entry) => {
-      const puts = putsOf(entry);
-      if (isTransaction(entry)) for (const put of puts) this.#inTransactions.add(put);
-      return puts;
-    });
+    this.#puts = entries.flatMap(putsOf);
     this.#crc32c = crc32c;
     this.#checksums = Int32Array.from(this.#puts, ({ key, value }) => rowChecksum(crc32c, key, value));
     for (const [at, { key }] of this.#puts.entries()) {
@@ -142,15 +115,6 @@ class LoggedPuts {
 
   has(key: string): boolean {
     return this.#byKey.has(key);
-  }
-
-  hasPutOf(key: string, record: Uint8Array): boolean {
-    const { value } = decodeRecord(record);
-    return this.#byKey.get(key)?.some((at) => equalBytes((this.#puts[at] as PutRequest).value, value)) === true;
-  }
-
-  isConditional(record: Pick<PutRequest, "key" | "value">): boolean {
-    return this.withChecksumOf(record).some((put) => this.#inTransactions.has(put));
   }
 
   withChecksumOf({ key, value }: Pick<PutRequest, "key" | "value">): readonly PutRequest[] {

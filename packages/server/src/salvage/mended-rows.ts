@@ -1,21 +1,20 @@
 /**
- * The rows of one database, with damaged ones replaced where that can be proved right. Its own checksums are the only
- * authority: a row of another database counts only if it matches the stored checksum, and a run of rows only if it
- * matches the stored digest. So the others may cut their blocks differently, be ahead or behind, or be wrong.
- * A checksum proves nothing about a value that holds its own CRC, so such a row of an unreliable source is ambiguous.
+ * The rows of one database, with damaged ones replaced. A replacement must match the stored checksum, and a run of rows the
+ * stored digest. So the other sources may cut their blocks differently, be ahead or behind, or be wrong.
+ *
+ * A match alone proves nothing, since all values of one size that hold their own CRC have the same checksum. A replacement
+ * is certain only if its source is reliable, or if it differs from the damaged row in one byte at most.
  */
 
-import { equalBytes, latin1FromBytes } from "@etcd-ts/api";
-import { decodeRecord } from "@etcd-ts/store/internal";
+import { compareBytes, equalBytes, latin1FromBytes } from "@etcd-ts/api";
 import { tableNames } from "../database.js";
 import type { Codec } from "../storage/blocks/block.js";
 import { describeRow } from "../storage/checksums/damage.js";
 import { TableDigest } from "../storage/checksums/table-digest.js";
-import { keyTable } from "../storage/checksums/verify-tables.js";
-import { embedsCrc } from "./embedded-crc.js";
 import type { Report } from "./findings.js";
 import {
   correctedValue,
+  differingBytes,
   findRow,
   type Gap,
   rowChecksum,
@@ -28,7 +27,7 @@ export interface NamedRows {
   /** Messages name the source by this data directory. */
   readonly name: string;
   readonly rows: StoredRows;
-  /** Its intact rows may differ from those that the cluster wrote. */
+  /** Its rows may differ from those that the cluster wrote: it was outvoted, or comes from a part of a log. */
   readonly isUnreliable?: boolean;
 }
 
@@ -83,60 +82,71 @@ export class MendedRows {
       mended = this.#rows.get(id) ?? this.#findReplacement(table, row);
       this.#rows.set(id, mended);
     }
-    this.hasLosses ||= mended.isDamaged || mended.isAmbiguous === true;
+    this.hasLosses ||= mended.isDamaged || mended.isUncertain === true;
     return mended;
   }
 
   /** Returns the damaged row if there is none. */
   #findReplacement(table: number, row: StoredRow): StoredRow {
-    let ambiguous: StoredRow | undefined;
+    let uncertain: StoredRow | undefined;
     // Its own may have the value when the row comes from the listing of another.
     for (const source of [...this.#others, this.#own]) {
       const found = findRow(source.rows, table, row.key);
       if (found === undefined || rowChecksum(this.#crc32c, row.key, found.value) !== row.checksum) continue;
-      const mended = {
-        ...row,
-        value: found.value.slice(),
-        isDamaged: false,
-        // Only a reliable source can settle a doubt that another has raised.
-        isAmbiguous: isAmbiguous(source, table, found) || (ambiguous !== undefined && source.isUnreliable === true),
-      };
-      if (mended.isAmbiguous) {
-        ambiguous ??= mended;
+      // To come within a byte of a wrong value, the damage would have had to produce three bytes of that value's CRC.
+      const isClose = row.isUncertain !== true && differingBytes(found.value, row.value) <= 1;
+      const isUncertain = source.isUnreliable === true && !isClose;
+      const mended = { ...row, value: found.value.slice(), isDamaged: false, isUncertain };
+      if (isUncertain) {
+        uncertain ??= mended;
         continue;
       }
       this.#report("recovered", `${describeRow(table, row.key)}, from ${source.name}`);
       return mended;
     }
     const value = correctedValue(this.#crc32c, row);
-    if (value === undefined) return ambiguous ?? row;
-    this.#report("recovered", `${describeRow(table, row.key)}, in which one bit had flipped`);
+    if (value === undefined) return uncertain ?? row;
+    if (row.isUncertain !== true)
+      this.#report("recovered", `${describeRow(table, row.key)}, in which one bit had flipped`);
     return { ...row, value, isDamaged: false };
   }
 
   #findListing(table: number, gap: Gap): Listing | undefined {
     const sources = [
-      { source: { ...this.#own, isUnreliable: false }, all: gap.remains },
-      ...this.#others.map((source) => ({ source, all: () => rowsIn(source.rows, table, gap.lo, gap.hi) })),
+      { name: this.#own.name, isUnreliable: false, all: gap.remains },
+      ...this.#others.map((source) => ({ ...source, all: () => rowsIn(source.rows, table, gap.lo, gap.hi) })),
     ];
-    let ambiguous: Listing | undefined;
-    for (const { source, all } of sources) {
+    let unreliable: Listing | undefined;
+    for (const { name, isUnreliable, all } of sources) {
       // A member that is ahead has more rows at the end.
       const listing = (): Iterable<StoredRow> => this.#first(gap.digest.rows, all());
       const digest = new TableDigest();
       for (const { key, checksum } of listing()) digest.add(this.#crc32c(0, key), checksum as number);
       if (!digest.equals(gap.digest)) continue;
-      const doubts = Array.from(listing(), (row) => isAmbiguous(source, table, row));
-      if (!doubts.includes(true)) {
-        this.#report("recovered", `${digest.rows} rows of table "${tableNames[table]}", from ${source.name}`);
+      if (isUnreliable !== true) {
+        this.#report("recovered", `${digest.rows} rows of table "${tableNames[table]}", from ${name}`);
         return listing;
       }
-      ambiguous ??= function* (): Generator<StoredRow> {
-        let at = 0;
-        for (const row of listing()) yield { ...row, isAmbiguous: doubts[at++] === true };
-      };
+      unreliable ??= listing;
     }
-    return ambiguous;
+    if (unreliable === undefined) return undefined;
+    const reliable = sources.filter(({ isUnreliable }) => isUnreliable !== true).map(({ all }) => all);
+    return () => this.#confirmed(unreliable, reliable);
+  }
+
+  /** Takes each row from a reliable listing that has it, and marks the others as uncertain. */
+  *#confirmed(unreliable: Listing, reliable: readonly Listing[]): Generator<StoredRow> {
+    const cursors = reliable.map((listing) => listing()[Symbol.iterator]()).map((rest) => ({ rest, at: rest.next() }));
+    for (const row of unreliable()) {
+      let value: Uint8Array | undefined;
+      for (const cursor of cursors) {
+        while (!cursor.at.done && compareBytes(cursor.at.value.key, row.key) < 0) cursor.at = cursor.rest.next();
+        const other = cursor.at.done ? undefined : cursor.at.value;
+        if (other === undefined || !equalBytes(other.key, row.key)) continue;
+        if (rowChecksum(this.#crc32c, row.key, other.value) === row.checksum) value ??= other.value;
+      }
+      yield value === undefined ? { ...row, isUncertain: true } : { ...row, value, isDamaged: false };
+    }
   }
 
   /** Each with a checksum. */
@@ -146,16 +156,5 @@ export class MendedRows {
       if (left-- === 0) return;
       yield { ...row, checksum: row.checksum ?? rowChecksum(this.#crc32c, row.key, row.value) };
     }
-  }
-}
-
-function isAmbiguous({ isUnreliable }: NamedRows, table: number, row: StoredRow): boolean {
-  if (isUnreliable !== true || table !== keyTable) return row.isAmbiguous === true;
-  try {
-    const { key, value } = decodeRecord(row.value);
-    return embedsCrc(key) || embedsCrc(value);
-  } catch {
-    // The survey reports a row that is no record.
-    return false;
   }
 }

@@ -63,7 +63,7 @@ export async function survey(
     keys.addRow(row, other && `its row differs from the one in ${other}, and has no checksum`);
   }
   await compareWithCheckpoint(env, source, tables, keys);
-  keys.reportEarlierValues();
+  keys.reportAbsentRows();
   return { source, rows, tables, keys };
 }
 

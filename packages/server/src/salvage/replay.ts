@@ -117,10 +117,6 @@ export function putsOf(entry: Entry): readonly PutRequest[] {
   return [request?.put ?? [], writesOf(request?.txn)].flat().filter((write): write is PutRequest => "value" in write);
 }
 
-export function isTransaction(entry: Entry): boolean {
-  return requestOf(entry)?.txn !== undefined;
-}
-
 function requestOf({ type, data = emptyBytes }: Entry): InternalRaftRequest | undefined {
   try {
     return type === EntryType.normal ? decodeInternalRaftRequest(data) : undefined;

@@ -10,7 +10,7 @@ import { type BucketName, decodeLeaseRow, leaseRowKey } from "@etcd-ts/store";
 import { readMain, readUint64 } from "@etcd-ts/store/internal/rows";
 import { tableNames } from "../database.js";
 import { decodeLongRow } from "../storage/backend/long-rows.js";
-import { nameCaveat, type Report } from "./findings.js";
+import { nameCaveat, onlyChecksum, type Report, type SalvageFinding } from "./findings.js";
 import type { Compaction } from "./key-survey.js";
 import type { Position } from "./log-tail.js";
 import type { MendedRows } from "./mended-rows.js";
@@ -159,6 +159,9 @@ export class StateRows {
   #add(table: Table, row: StoredRow): void {
     const { key, value } = row;
     if (row.isDamaged || !isWellFormed(table, row)) return this.#lose(table, row);
+    if (row.isUncertain === true && table !== "owner") {
+      this.#report("uncertain", ...rowNamed(table, key), `: ${onlyChecksum}`);
+    }
     if (table !== "overflow") return this.set(table, latin1FromBytes(key), value.slice());
     const long = decodeLongRow(key, value);
     this.set(tableNames[long.table] as Table, latin1FromBytes(long.key), long.value.slice());
@@ -169,13 +172,22 @@ export class StateRows {
     if (!isDamaged) this.#losses.set(table, undefined);
     else if (!this.hasLosses(table)) this.#losses.set(table, new Set());
     this.#losses.get(table)?.add(latin1FromBytes(key));
-    const caveat = isDamaged ? "" : nameCaveat;
-    if (table === "lease" && key.length === 8) this.lostLeases.push(new DataView(key.slice().buffer).getBigInt64(0));
-    else if (table === "authUsers") this.#report("lost", "user ", key.slice(), caveat);
-    else if (table === "authRoles") this.#report("lost", "role ", key.slice(), caveat);
-    else if (table === "overflow") this.#report("lost", "a user or role with a very long name");
-    else if (table !== "owner") this.#report("lost", "the row ", key.slice(), ` of table "${table}"${caveat}`);
+    const caveat = isDamaged || table === "overflow" ? "" : nameCaveat;
+    if (table === "lease" && key.length === 8) this.lostLeases.push(leaseIdIn(key));
+    else if (table !== "owner") this.#report("lost", ...rowNamed(table, key), caveat);
   }
+}
+
+function rowNamed(table: Table, key: Uint8Array): SalvageFinding["parts"] {
+  if (table === "authUsers") return ["user ", key.slice()];
+  if (table === "authRoles") return ["role ", key.slice()];
+  if (table === "overflow") return ["a user or role with a very long name"];
+  if (table === "lease" && key.length === 8) return [`lease ${BigInt.asUintN(64, leaseIdIn(key)).toString(16)}`];
+  return ["the row ", key.slice(), ` of table "${table}"`];
+}
+
+function leaseIdIn(key: Uint8Array): bigint {
+  return new DataView(key.slice().buffer).getBigInt64(0);
 }
 
 function isWellFormed(table: Table, { key, value }: StoredRow): boolean {

@@ -12,8 +12,8 @@ export interface StoredRow {
   readonly checksum: number | undefined;
   /** The row is known not to match its checksum. */
   readonly isDamaged: boolean;
-  /** It replaces a damaged row and matches its checksum, but another value that may have been written does so too. */
-  readonly isAmbiguous?: boolean;
+  /** It replaces a damaged or lost row, and only the checksum says that it is the right one. */
+  readonly isUncertain?: boolean;
 }
 
 /** The rows with lo ≤ key < hi, of which not even the keys are known. */
@@ -67,6 +67,11 @@ export function rowChecksum(crc32c: Codec["crc32c"], key: Uint8Array, value: Uin
   return crc32c(crc32c(0, key), value) | 0;
 }
 
+/** Bytes that only one of them has count too. */
+export function differingBytes(one: Uint8Array, other: Uint8Array): number {
+  return one.reduce((count, byte, at) => count + Number(byte !== other[at]), Math.max(0, other.length - one.length));
+}
+
 /**
  * A copy of `bytes` with one bit of the first `sizeMax` bytes flipped, so that `matches` holds. Under CRC-32C no two bits
  * have the same effect. Other damage passes for one bit with a chance of 8 · `sizeMax` in 2^32.
@@ -89,7 +94,7 @@ export function withBitCorrected(
 }
 
 /** CRC-32C's polynomial, with the bits reversed. */
-export const polynomial: number = 0x82f63b78 | 0;
+const polynomial = 0x82f63b78 | 0;
 
 /**
  * The value with the one bit flipped back that would account for the damage, and that bit's byte. A CRC is linear: a bit

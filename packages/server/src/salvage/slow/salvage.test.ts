@@ -25,6 +25,11 @@ const directory = (requests, options?) =>
 const otherRevisions = (key) => `uncertain: key "${key}": its version and revisions depend on lost data`;
 const flipValue = (dataDir, value) => flipAt(dataDir, value.slice(-16), 0, 0x10);
 
+function outvote(dataDir) {
+  const finding = { kind: "outvoted", text: "" } as const;
+  return writeDataRecord(env.disk, `${dataDir}/member/lmdb-1`, { ...unconfirmedRecord, state: "damaged", finding });
+}
+
 function contents(dataDir) {
   return readdirSync(dataDir, { recursive: true, encoding: "utf8" }).map((name) => {
     const stats = statSync(`${dataDir}/${name}`);
@@ -445,14 +450,45 @@ describe("a damaged row whose entry is still in the log", () => {
     expect((await salvaged([dataDir])).lines).toEqual(['lost: key "k-a": the row of revision 4.1 is damaged']);
   });
 
-  test("a lost block comes back from a log that begins before it", async () => {
+  test("a lost block comes back from a log that begins before it, and its keys are uncertain", async () => {
     const requests = Array.from({ length: 400 }, (_, i) =>
-      i % 7 === 6 ? del(`k${(i - 1) % 90}`) : put(`k${i % 90}`, `v${i}`),
+      i % 7 === 6 ? del(`k${(i - 1) % 200}`) : put(`k${i % 200}`, `v${i}`),
     );
     const dataDir = await directory([...auth, ...requests, { compaction: { revision: 3 } }], { purged: 50 });
     const truth = await salvaged([dataDir]);
     destroyBlock(dataDir, keyTable, 2);
-    expect(await salvaged([dataDir])).toEqual({ ...truth, lines: [recovered] });
+    const outcome = await salvaged([dataDir]);
+    expect({ ...outcome, lines: [] }).toEqual(truth);
+    // The block has the rows of the requests 256 to 383. Later rows make their keys certain again.
+    const keys = requests.map((request) => latin1FromBytes((request.put ?? request.deleteRange).key));
+    const written = keys.slice(256, 384).filter((key) => !keys.includes(key, 384));
+    const listed = outcome.lines.map((line) => /^uncertain: key "(.*)": .*same checksum$/.exec(line)?.[1]);
+    expect(listed.toSorted()).toEqual([...new Set(written)].toSorted());
+  });
+
+  test("rows of a lost block that another directory has intact stay certain", async () => {
+    const requests = Array.from({ length: 300 }, (_, i) => put(`k${i}`, `${i}`));
+    const dataDir = await directory(requests);
+    const lagging = await directory(requests.slice(0, 254));
+    const outvoted = await directory(requests);
+    await outvote(outvoted);
+    destroyBlock(dataDir, keyTable, 1);
+    const { keys, lines } = await salvaged([dataDir, lagging, outvoted]);
+    const listed = lines.flatMap((line) => /^uncertain: key "(.*)"/.exec(line)?.[1] ?? []);
+    expect([keys, listed]).toEqual([300, ["k254", "k255"]]);
+  });
+
+  test.each([
+    ["authUsers", 'user "alice"'],
+    ["lease", "lease 5"],
+  ] as const)("a lost block of %s that only an outvoted directory has is uncertain", async (table, name) => {
+    const [dataDir, other] = [await directory([...history, ...auth]), await directory([...history, ...auth])];
+    const { rows } = await salvaged([dataDir]);
+    await outvote(other);
+    destroyBlock(dataDir, tableNames.indexOf(table));
+    const outcome = await salvaged([dataDir, other]);
+    expect(outcome.rows).toEqual(rows);
+    expect(outcome.lines).toContainEqual(expect.stringMatching(`^uncertain: ${name}: .*same checksum`));
   });
 
   test("stays lost if the log cannot be listed", async () => {
@@ -556,42 +592,58 @@ describe("values that hold their own CRC-32C", () => {
     expect((await salvaged([dataDir])).lines).toEqual(uncertain);
   });
 
-  test("a refused value is uncertain although the put before it was repeated too", async () => {
-    const requests = [written, refused].flatMap((record) => [put("a", "1"), create(noise("header", 128) + record)]);
+  /** The CRC is neither near the value's beginning nor at its end. */
+  const framed = (record) => `${noise("header", 128)}${record}trailer`;
+
+  test.each([
+    ["at its end", (record) => noise("header", 128) + record],
+    ["in its middle", framed],
+  ])("a refused value with its CRC %s is uncertain although the put before it was repeated too", async (_, frame) => {
+    const requests = [written, refused].flatMap((record) => [put("a", "1"), create(frame(record))]);
     const dataDir = await directory(requests, { purged: 2 });
     spoil(dataDir, 20);
-    expect((await salvaged([dataDir])).lines).toEqual(uncertain);
+    expect(await salvaged([dataDir])).toMatchObject({ values: { k: frame(refused) }, lines: uncertain });
   });
 
-  test("an ordinary value of a transaction is recovered from a part of the log", async () => {
+  test("an ordinary value from a part of the log is kept, and is uncertain too", async () => {
     const k = noise("written");
     const dataDir = await directory([put("a", "1"), put("b", "1"), create(k)], { purged: 1 });
     spoil(dataDir, 20);
-    expect(await salvaged([dataDir])).toMatchObject({ values: { k }, lines: recovered });
+    expect(await salvaged([dataDir])).toMatchObject({ values: { k }, lines: uncertain });
   });
 
   test("a key is not replaced by another one with the same checksum", async () => {
     const requests = [put(withCrc("k1"), written), put(withCrc("k2"), written, { ignoreLease: true })];
     const dataDir = await directory(requests, { purged: 1 });
     spoil(dataDir, 1);
-    expect(await salvaged([dataDir])).toMatchObject({ keys: 0, lines: [expect.stringMatching(/^lost: key "k1/)] });
+    const { values, lines } = await salvaged([dataDir]);
+    expect([values, lines]).toEqual([{ [withCrc("k1")]: written }, recovered]);
   });
 
-  test("a lost block is uncertain if the log was applied from a put that repeats", async () => {
-    const round = (name) => [put("start", "v"), put("k", withCrc(name))];
+  test.each([
+    ["at its end", withCrc],
+    ["in its middle", (name) => framed(withCrc(name))],
+  ])("a lost block's value with its CRC %s is uncertain if the log begins with a repeated put", async (_, valueFor) => {
+    const round = (name) => [put("start", "v"), put("k", valueFor(name))];
     const filler = Array.from({ length: 127 }, (_, i) => put(`f${i}`, "v"));
     const alarm = { alarm: { action: 1, memberId: 1n, alarm: 1 } };
     const requests = [...filler, ...round("A"), alarm, ...round("B"), { alarm: { ...alarm.alarm, action: 2 } }];
     const dataDir = await directory(requests, { purged: 1 });
     destroyBlock(dataDir, keyTable, 1);
-    expect((await salvaged([dataDir])).lines).toEqual(uncertain);
+    expect(await salvaged([dataDir])).toMatchObject({ values: { k: valueFor("B") }, lines: uncertain });
+  });
+
+  test("an outvoted directory's value is uncertain wherever its CRC is", async () => {
+    const [dataDir, other] = await Promise.all([written, refused].map((each) => directory([put("k", framed(each))])));
+    await outvote(other);
+    spoil(dataDir, 1);
+    expect((await salvaged([dataDir, other])).lines).toContainEqual(uncertain[0]);
   });
 
   test("directories that differ in them have different histories, and an outvoted one proves nothing", async () => {
     const [dataDir, other] = [await directory([put("k", written)]), await directory([put("k", refused)])];
     await expect(salvaged([dataDir, other])).rejects.toThrow("have different histories");
-    const finding = { kind: "outvoted", text: "" } as const;
-    await writeDataRecord(env.disk, `${other}/member/lmdb-1`, { ...unconfirmedRecord, state: "damaged", finding });
+    await outvote(other);
     spoil(dataDir, 1);
     expect((await salvaged([dataDir, other])).lines).toContainEqual(uncertain[0]);
   });
@@ -679,8 +731,7 @@ describe("a database without checksums", () => {
 test("an outvoted directory does not decide, another cluster is refused, and so is a running member", async () => {
   const [outvoted, other] = [await directory([put("a", "wrong")]), await directory([put("a", "right")])];
   rmSync(`${outvoted}/member/wal`, { recursive: true });
-  const finding = { kind: "outvoted", text: "" } as const;
-  await writeDataRecord(env.disk, `${outvoted}/member/lmdb-1`, { ...unconfirmedRecord, state: "damaged", finding });
+  await outvote(outvoted);
   expect((await salvaged([outvoted, other])).values).toEqual({ a: "right" });
   await expect(salvaged([other, await directory([], { clusterId: 8n })])).rejects.toThrow("is of cluster 8");
   const lock = await env.disk.lock(`${other}/member/LOCK`);
