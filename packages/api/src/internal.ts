@@ -23,6 +23,18 @@ export {
   type Rival,
   viewsIn,
 } from "./diagnosis/cluster-state.js";
+export {
+  type AbsenceCode,
+  absenceHeader,
+  absenceOf,
+  heldAtStart,
+  isAtLearnerLimit,
+  isWaiting,
+  peerUrlTaken,
+  waitingOnOldLog,
+  waitingToJoin,
+  waitsToJoin,
+} from "./diagnosis/codes.js";
 export { damageAdvice, repairFirst, salvageWords } from "./diagnosis/damage-advice.js";
 export { knownPeersIn, samples, viewIn } from "./diagnosis/exposed-view.js";
 export {
@@ -38,7 +50,7 @@ export {
   syncSecondsMax,
 } from "./diagnosis/findings.js";
 export { formatId, formatMoment } from "./diagnosis/format.js";
-export { excludes, formerLearners, isCutOff, peerUrlTaken, withoutFormerLearners } from "./diagnosis/histories.js";
+export { excludes, formerLearners, isCutOff, withoutFormerLearners } from "./diagnosis/histories.js";
 export { pairsIn, watchedIn } from "./diagnosis/progress.js";
 export { moveLeaderSteps } from "./diagnosis/progress-steps.js";
 export {
@@ -65,7 +77,6 @@ export {
   nameOfId,
   witnessesOf,
 } from "./diagnosis/topology.js";
-export { heldAtStart, isWaiting, waitingToJoin } from "./diagnosis/waiting.js";
 export { type DiagnosisWords, diagnosisWords } from "./diagnosis/words.js";
 export {
   decodeRepeat,

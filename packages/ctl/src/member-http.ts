@@ -1,6 +1,6 @@
 /** Short HTTP requests to a member, limited in time and size. */
 
-import { get as getHttp, type IncomingMessage } from "node:http";
+import { get as getHttp, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
 import { get as getHttps } from "node:https";
 import type { TlsOptions } from "@etcd-ts/client";
 import { clientTlsSource, httpDialer, inForeground, wasChainRefused } from "@etcd-ts/grpc/internal";
@@ -12,6 +12,7 @@ export interface HttpOptions {
 
 export interface HttpResponse {
   readonly status: number | undefined;
+  readonly headers: IncomingHttpHeaders;
   readonly text: string;
 }
 
@@ -48,5 +49,5 @@ async function request(url: URL, { tls, timeoutMs }: HttpOptions): Promise<HttpR
     text += part;
     if (text.length > responseLengthMax) throw new Error("the response is too large");
   }
-  return { status: response.statusCode, text };
+  return { status: response.statusCode, headers: response.headers, text };
 }

@@ -115,6 +115,8 @@ export interface AutoMembershipView {
   readonly clusterSize: number;
   /** On the leader: why the next step is held back, as a sentence that names nobody. */
   readonly waitingFor?: string | undefined;
+  /** The same for programs. Absent in releases before 1.4. */
+  readonly waitingCode?: "learner-limit" | "other" | undefined;
   /** The latest steps that this member has taken since it started, oldest first. */
   readonly steps: readonly MembershipStep[];
   /** How many founders `--join` stands for. Earlier releases give neither this nor `rivals`. */
@@ -177,7 +179,8 @@ export type RepairState = "waiting" | "copying" | "unsupported" | "no-healthy-pe
 export type Probe =
   /** A Go member responds at its peer port, but gives no view. */
   | { readonly kind: "responded"; readonly view?: MemberView | undefined; readonly error?: undefined }
-  | { readonly kind: "failed"; readonly view?: undefined; readonly error: string }
+  /** `code` is an `AbsenceCode`. Read it with `absenceOf`, since releases before 1.4 give none. */
+  | { readonly kind: "failed"; readonly view?: undefined; readonly error: string; readonly code?: string | undefined }
   /** It has never started, or `etcd console` does not know its address. */
   | { readonly kind: "unstarted" | "skipped"; readonly view?: undefined; readonly error?: undefined };
 

@@ -2,6 +2,7 @@
 
 import { type BackupFinding, backupFindings } from "./backups.js";
 import { type ClusterState, type Figures, type ReportedMember, viewsIn } from "./cluster-state.js";
+import { isWaiting } from "./codes.js";
 import {
   certificateFindings,
   clockFindings,
@@ -13,7 +14,6 @@ import { formerLearners, withoutFormerLearners } from "./histories.js";
 import { heldCopyFindings, type IdentityFinding, joinMismatchFindings, twoClustersFindings } from "./identity.js";
 import { type ProgressFinding, progressFindings } from "./progress.js";
 import { highestCommit, isUp, leaderOf, witnessesOf } from "./topology.js";
-import { isWaiting } from "./waiting.js";
 
 export type Finding =
   | IdentityFinding

@@ -5,9 +5,6 @@
 
 import { type ClusterReport, type MemberView, type ReportedMember, viewsIn } from "./cluster-state.js";
 
-/** The error of a member's probe of its peer. It reveals nothing, so a redacted report keeps it. */
-export const peerUrlTaken = "another member responds at its peer URL";
-
 /** Whether `view` is known not to count `other` as a member of its cluster. */
 export function excludes(view: MemberView, other: MemberView): boolean {
   if (view.clusterId && other.clusterId && view.clusterId !== other.clusterId) return true;

@@ -1,11 +1,11 @@
 /** The steps for a cluster without a quorum: bring the voters back, or begin again from the member with the most writes. */
 
 import { type ClusterState, nameAndUrlOf, nameOf, type ReportedMember } from "./cluster-state.js";
-import { mayDiverge, peerUrlTaken } from "./histories.js";
+import { absenceOf, isWaiting } from "./codes.js";
+import { mayDiverge } from "./histories.js";
 import { shellWord } from "./shell.js";
 import { checks, etcdctlAt, etcdctlFor, memberUrl, type RemedyContext, type Step, variable } from "./steps.js";
 import { hasAutoMembership, isUp } from "./topology.js";
-import { isWaiting } from "./waiting.js";
 import type { DiagnosisWords } from "./words.js";
 
 /** Its value is the member's commit index. Unlike the status, it can be read without signing in. */
@@ -29,7 +29,7 @@ function recoverySteps(context: RemedyContext): readonly Step[] {
   const candidates = candidatesIn(state);
   const [best] = candidates;
   if (best === undefined) return [];
-  const taken = state.members.filter(({ probe }) => probe.error === peerUrlTaken);
+  const taken = state.members.filter(({ probe }) => absenceOf(probe) === "peer-url-taken");
   const isDoubtful = (one: ReportedMember): boolean =>
     !state.members.includes(one) || candidates.some((other) => mayDiverge(one, other));
   if (taken.length > 0 || candidates.some(isDoubtful)) {

@@ -45,15 +45,21 @@ test("doctor says which members wait, and which have another size", () => {
 });
 
 test.each([
-  ["Learners take all places that --max-learners allows.", ["member remove 3"]],
-  ["A new member waits for the current learner.", null],
-])("doctor advises removing only a silent learner that blocks a new member: %s", (waitingFor, commands) => {
-  // Doctor cannot reach the learner m4, but the leader can.
-  const leader = running("1", "1", ["2", "4"], 2);
-  leader.view.autoMembership.waitingFor = waitingFor;
-  const results = resultsFor([leader, running("2", "1", ["1"], 2), { kind: "failed" }, { kind: "failed" }], [], 1);
-  expect(results.match(/member remove \w+/g)).toEqual(commands);
-});
+  ["There is no place.", "learner-limit", ["member remove 3"]],
+  ["A new member waits, whatever --max-learners is.", "other", null],
+  // Releases before 1.4 give no code.
+  ["Learners take all places that --max-learners allows.", undefined, ["member remove 3"]],
+  ["A new member waits for the current learner.", undefined, null],
+])(
+  "doctor advises removing only a silent learner that blocks a new member: %s",
+  (waitingFor, waitingCode, commands) => {
+    // Doctor cannot reach the learner m4, but the leader can.
+    const leader = running("1", "1", ["2", "4"], 2);
+    Object.assign(leader.view.autoMembership, { waitingFor, waitingCode });
+    const results = resultsFor([leader, running("2", "1", ["1"], 2), { kind: "failed" }, { kind: "failed" }], [], 1);
+    expect(results.match(/member remove \w+/g)).toEqual(commands);
+  },
+);
 
 test("a leader without the continuous backup of the other members is critical", () => {
   const [leader, follower] = [running("1", "1", ["2"], 2), running("2", "1", ["1"], 2)];
@@ -110,12 +116,11 @@ test.each(["socket hang up", "read ECONNRESET", "Parse Error: Expected HTTP/", "
 );
 
 test("members that wait on an old log are told to move it", () => {
-  const error = `${waitingToJoin} (its --wal-dir has an old log, so it does not restore)`;
   const results = resultsFor(
     [],
     [
-      { endpoint: "a", error: waitingToJoin },
-      { endpoint: "b", error },
+      { endpoint: "a", code: "waiting-to-join", error: "some words" },
+      { endpoint: "b", code: "old-log", error: "other words" },
     ],
   );
   expect(results).toMatch(/stop the members at b, move the files in their --wal-dir/);

@@ -9,7 +9,7 @@ import {
   formatId,
   formerLearners,
   hasRemedy,
-  heldAtStart,
+  isAtLearnerLimit,
   isSevere,
   isUp,
   leaderOf,
@@ -20,9 +20,9 @@ import {
   type Step,
   sentence,
   viewsIn,
-  waitingToJoin,
+  waitsToJoin,
 } from "@etcd-ts/api/internal";
-import { hasTimedOut, mayNeedTls } from "./endpoint-probe.js";
+import { hasTimedOut, isCertificateRefused, mayNeedTls } from "./endpoint-probe.js";
 import { type CheckResult, result } from "./result.js";
 import { checkAllDamaged, salvageSteps } from "./salvage.js";
 import type { Survey } from "./survey.js";
@@ -118,14 +118,14 @@ function noMember(survey: Survey, context: RemedyContext): CheckResult {
   const errors = given.map(
     ({ endpoint, error, isShared }) => `${endpoint}: ${error ?? (isShared ? shared : "it is not a member")}`,
   );
-  if (given.some(({ error }) => error?.startsWith(heldAtStart))) {
+  if (given.some(({ code }) => code === "identity-in-doubt")) {
     return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`);
   }
-  if (given.some(({ error }) => error?.startsWith(waitingToJoin))) {
+  if (given.some(waitsToJoin)) {
     const steps = waitingAdvice(survey).map((text) => ({ text, commands: [] }));
     return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, ...steps);
   }
-  if (given.some(({ error = "" }) => /x509: |remote error: tls: |alert (unknown ca|[a-z ]*certificate)/.test(error))) {
+  if (given.some(isCertificateRefused)) {
     const text =
       "An endpoint accepts connections, but the TLS handshake fails, which usually means that a certificate is refused. Check --cacert, --cert and --key, the names in --endpoints, and whether a certificate has expired (docs/incidents/connections.md).";
     return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, { text, commands: [] });
@@ -150,9 +150,7 @@ function noMember(survey: Survey, context: RemedyContext): CheckResult {
 }
 
 function waitingAdvice({ given }: Survey): readonly string[] {
-  const withLog = given
-    .filter(({ error }) => error?.includes("--wal-dir has an old log"))
-    .map(({ endpoint }) => endpoint);
+  const withLog = given.filter(({ code }) => code === "old-log").map(({ endpoint }) => endpoint);
   if (withLog.length > 0) {
     return [
       `To restore the backup, stop the members at ${withLog.join(", ")}, move the files in their --wal-dir aside, and start them again. Keep those files, because they may have later writes. Stop any replicas too.`,
@@ -208,7 +206,7 @@ function checkSize(context: RemedyContext): readonly CheckResult[] {
       voters === size && isAgreed ? "ok" : "warning",
       waiting ? `${message} The next step waits: ${waiting}` : message,
       ...(voters < size ? admissionSteps(context) : []),
-      ...(waiting?.includes("--max-learners") ? learnerRemovalSteps(context) : []),
+      ...(automatic.some(isAtLearnerLimit) ? learnerRemovalSteps(context) : []),
     ),
   ];
 }

@@ -5,17 +5,18 @@
 
 import type { StatusResponse } from "@etcd-ts/api/etcdserverpb";
 import {
+  type AbsenceCode,
   type Alarm,
+  absenceHeader,
+  absenceOf,
   alarmsIn,
   type ClusterMember,
   type ClusterReport,
   type CommandLine,
   formatId,
-  heldAtStart,
   type MemberView,
   samples,
   viewIn,
-  waitingToJoin,
 } from "@etcd-ts/api/internal";
 import { formatDuration, textOf } from "@etcd-ts/cli";
 import { isEtcdError } from "@etcd-ts/client";
@@ -29,6 +30,8 @@ import { goAlertText } from "../unreachable.js";
 export interface EndpointProbe {
   readonly endpoint: string;
   readonly error?: string | undefined;
+  /** Why the process at a peer port is no member. `error` has its own words for that. */
+  readonly code?: AbsenceCode | undefined;
   readonly isPeerPort?: boolean;
   /** Several members respond here, as behind a gateway, so only what holds for the whole cluster is kept. */
   readonly isShared?: boolean;
@@ -65,6 +68,11 @@ export function hasTimedOut({ error = "" }: EndpointProbe): boolean {
 /** A TLS port that gets plain HTTP closes the connection, sends an alert, or responds with status 400. */
 export function mayNeedTls({ error = "" }: EndpointProbe): boolean {
   return error === badRequest || /socket hang up|ECONNRESET|Parse Error/.test(error);
+}
+
+/** The words are those of OpenSSL and of Go's TLS, which etcdctl prints for its own failed handshake. */
+export function isCertificateRefused({ error = "" }: EndpointProbe): boolean {
+  return /x509: |remote error: tls: |alert (unknown ca|[a-z ]*certificate)/.test(error);
 }
 
 /** Never rejects. */
@@ -105,11 +113,10 @@ async function probeHttp(endpoint: string, connected: Connected): Promise<Parts>
       .catch(() => undefined);
   const variables = await get("/debug/vars");
   if (variables === undefined) {
-    const { status, text: members } = await getResponse(new ZonedUrl("/members", base), options);
+    const { status, headers, text: members } = await getResponse(new ZonedUrl("/members", base), options);
     if (status === 400) return { error: badRequest };
-    if (status === 503 && [waitingToJoin, heldAtStart].some((text) => members.startsWith(text))) {
-      return { isPeerPort: true, error: members.slice(0, reasonLengthMax).trim() };
-    }
+    const code = status === 503 ? absenceOf({ code: headers[absenceHeader]?.toString(), error: members }) : undefined;
+    if (code !== undefined) return { isPeerPort: true, code, error: members.slice(0, reasonLengthMax).trim() };
     // A member that has started without its damaged database gives its view, but no list.
     const view = status === 200 || status === 503 ? await getJson<MemberView>("/members/view") : undefined;
     if (status === 200) return { isPeerPort: true, members: peerListIn(members), view };

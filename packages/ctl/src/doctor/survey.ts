@@ -2,6 +2,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import {
+  absenceOf,
   type ClusterMember,
   type ClusterState,
   excludes,
@@ -10,12 +11,11 @@ import {
   isSevere,
   knownPeersIn,
   type MemberView,
-  peerUrlTaken,
   quorumOf,
   type ReportedMember,
   samples,
   viewsIn,
-  waitingToJoin,
+  waitsToJoin,
   withoutFormerLearners,
 } from "@etcd-ts/api/internal";
 import type { Connected } from "../context.js";
@@ -222,14 +222,17 @@ function resultFor(
   if (relayedView !== undefined) return { kind: "responded", view: relayedView };
   const urls = [...member.clientUrls, ...member.peerUrls];
   const tried = all.filter(({ endpoint }) => urls.includes(endpoint));
-  const waiting = [...tried, ...relayed].find(({ error }) => error?.startsWith(waitingToJoin))?.error;
-  if (waiting !== undefined) return { kind: "failed", error: waiting };
+  const failures = relayed.filter((probe) => probe.kind === "failed");
+  const waiting = [...tried, ...failures].find(waitsToJoin);
+  if (waiting !== undefined) return { kind: "failed", error: waiting.error ?? "", code: waiting.code };
   // A Go member gives no view at its peer port.
   if (tried.some(({ isPeerPort, view }) => isPeerPort && !view)) return { kind: "responded" };
   const isUnstarted = member.name === "" && member.peerUrls.length > 0;
   if (isUnstarted || relayed.some(({ kind }) => kind === "unstarted")) return { kind: "unstarted" };
   // A member that has had no quorum since its start responds only to its peers.
-  const probe = relayed.find(({ error }) => error === peerUrlTaken) ?? tried[0];
-  if (probe !== undefined) return { kind: "failed", error: probe.error ?? "another member responds at this address" };
-  return relayed.find(({ kind }) => kind === "failed") ?? { kind: "skipped" };
+  const taken = failures.find((probe) => absenceOf(probe) === "peer-url-taken");
+  if (taken !== undefined) return taken;
+  if (tried[0] !== undefined)
+    return { kind: "failed", error: tried[0].error ?? "another member responds at this address" };
+  return failures[0] ?? { kind: "skipped" };
 }

@@ -4,7 +4,7 @@
  */
 
 import { assert } from "@etcd-ts/api";
-import { heldAtStart, waitingToJoin } from "@etcd-ts/api/internal";
+import { heldAtStart, waitingOnOldLog } from "@etcd-ts/api/internal";
 import { OtherLogError } from "../bootstrap/matching-snapshot-record.js";
 import { refuseMisplacedLog } from "../bootstrap/misplaced-log.js";
 import type { Admission } from "../bootstrap/open-log.js";
@@ -77,12 +77,11 @@ export class AutoMembership {
       observe: ({ headers }) => parts.callers.noteSender(headers),
       refuse: ({ headers }) => {
         parts.callers.noteDial(headers);
-        if (this.#restoreObstacle !== undefined)
-          return `${waitingToJoin} (its --wal-dir has an old log, so it does not restore)`;
+        if (this.#restoreObstacle !== undefined) return { code: "old-log", text: waitingOnOldLog };
+        if (this.#newcomer !== undefined) return { code: "waiting-to-join", text: this.#newcomer.description };
         const heldFor = this.#checking?.heldFor;
-        return (
-          this.#newcomer?.description ?? (heldFor === undefined ? "it is starting" : `${heldAtStart} (${heldFor})`)
-        );
+        if (heldFor === undefined) return { text: "it is starting" };
+        return { code: "identity-in-doubt", text: `${heldAtStart} (${heldFor})` };
       },
     });
   }

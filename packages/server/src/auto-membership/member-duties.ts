@@ -46,7 +46,7 @@ export class MemberDuties {
     return {
       clusterSize: size.value,
       founderCount: founderUrls(join.target, size.value).length,
-      waitingFor: this.#reconciler.waitingFor,
+      ...this.#reconciler.waiting,
       steps: steps.recent,
       ...this.watch.reports,
       isMoving: this.#move.isPending || undefined,

@@ -86,7 +86,11 @@ test.each(["unmanaged", "dead"])(
   "a replica that is %s keeps the last place, and the reason names the flag",
   (state) => {
     const plan = planStep(situation(`stable stable dead replica:${state}`, 3, spare));
-    expect(plan).toEqual({ kind: "wait", reason: expect.stringMatching(/--max-learners.*member remove/) });
+    expect(plan).toEqual({
+      kind: "wait",
+      reason: expect.stringMatching(/--max-learners.*member remove/),
+      code: "learner-limit",
+    });
   },
 );
 

@@ -50,7 +50,7 @@ export type ChangeKind =
 export type Plan =
   | { readonly kind: ChangeKind | "transfer-leadership"; readonly subject: Candidate }
   /** The reason names no member, since the cluster report shows it to everyone. */
-  | { readonly kind: "wait"; readonly reason: string };
+  | { readonly kind: "wait"; readonly reason: string; readonly code?: "learner-limit" };
 
 /** Returns undefined when there is nothing to do. */
 export function planStep(situation: Situation): Plan | undefined {
@@ -84,10 +84,10 @@ function planForApplicant(situation: Situation, applicant: Candidate): Plan | un
   if (dead !== undefined) return { kind: "remove-learner", subject: dead };
   // A silent learner may be a new member that is still starting.
   if (learners.some(({ hasJoinId, silentMs }) => hasJoinId && silentMs !== undefined)) return waitForLearner;
-  return wait(
+  const reason =
     "A new member cannot join, because learners take all places that --max-learners allows. If one of them is gone " +
-      'for good, remove it with "etcdctl member remove". Otherwise raise that flag on all members.',
-  );
+    'for good, remove it with "etcdctl member remove". Otherwise raise that flag on all members.';
+  return { kind: "wait", reason, code: "learner-limit" };
 }
 
 /** A learner that runs without `--join`, such as a replica, is left to the operator who added it. */

@@ -3,6 +3,7 @@
  * configuration change, which members of any release can apply.
  */
 
+import type { AutoMembershipView } from "@etcd-ts/api/internal";
 import { shownUrl } from "@etcd-ts/cli/internal";
 import { addMemberChange, type ConfChange, promoteMemberChange, removeMemberChange } from "@etcd-ts/store";
 import type { Timer } from "../env.js";
@@ -14,12 +15,14 @@ import { Observer } from "./observer.js";
 import type { JoinParts, RunningMember } from "./parts.js";
 import { type Candidate, type ChangeKind, planStep, surplusVoters } from "./plan.js";
 
+type Waiting = Pick<AutoMembershipView, "waitingFor" | "waitingCode">;
+
 export class Reconciler {
   readonly #parts: JoinParts;
   readonly #running: RunningMember;
   readonly #member: Member;
   #observer: Observer | undefined;
-  #waitingFor: string | undefined;
+  #waiting: Waiting = {};
   #timer: Timer | undefined;
   #isStopped = false;
 
@@ -30,9 +33,9 @@ export class Reconciler {
     running.peers.expectVoters((id) => this.#observer?.isManaged(id) === true);
   }
 
-  /** Why the next step is held back; undefined when none is, or this member does not lead. */
-  get waitingFor(): string | undefined {
-    return this.#waitingFor;
+  /** Why the next step is held back; empty when none is, or this member does not lead. */
+  get waiting(): Waiting {
+    return this.#waiting;
   }
 
   start(): void {
@@ -74,7 +77,7 @@ export class Reconciler {
     member.preferredLeader.leavingIds = surplusVoters(observer.situation()).map(({ id }) => id);
     const draft = planStep(observer.situation());
     const unreachable = observer.hasUnreachableApplicant ? "A new member does not respond at its peer URL." : undefined;
-    if (draft === undefined || draft.kind === "wait") return this.#wait(draft?.reason ?? unreachable);
+    if (draft === undefined || draft.kind === "wait") return this.#wait(draft?.reason ?? unreachable, draft?.code);
     if (!(await this.#confirmTable()) || this.#leadingTerm() !== term) {
       return this.#wait("The leader could not confirm that its member table is current.");
     }
@@ -82,7 +85,7 @@ export class Reconciler {
     if (member.clock.now() - polledAt > 2 * exchange.timeoutMs)
       return this.#wait("The leader's observations are too old.");
     const plan = planStep(observer.situation());
-    if (plan === undefined || plan.kind === "wait") return this.#wait(plan?.reason);
+    if (plan === undefined || plan.kind === "wait") return this.#wait(plan?.reason, plan?.code);
     this.#wait(undefined);
     if (plan.kind === "transfer-leadership") await this.#handOver(plan.subject.id);
     else await this.#change(plan.kind, plan.subject);
@@ -151,11 +154,11 @@ export class Reconciler {
     return refusal;
   }
 
-  #wait(reason: string | undefined): void {
-    if (reason !== undefined && reason !== this.#waitingFor) {
+  #wait(reason: string | undefined, code: Waiting["waitingCode"] = "other"): void {
+    if (reason !== undefined && reason !== this.#waiting.waitingFor) {
       this.#member.logger.log("info", "automatic membership: the next step has to wait", { reason });
     }
-    this.#waitingFor = reason;
+    this.#waiting = reason === undefined ? {} : { waitingFor: reason, waitingCode: code };
   }
 }
 

@@ -3,6 +3,7 @@
  * takes over, so that connections made earlier reach the member too.
  */
 
+import { type AbsenceCode, absenceHeader } from "@etcd-ts/api/internal";
 import type { Listener, Network, ServedRequest } from "../env.js";
 import { joinPath } from "./exchange.js";
 
@@ -10,8 +11,8 @@ type Handler = (request: ServedRequest) => void;
 
 export interface PeerPortHandlers {
   serveJoin(request: ServedRequest): void;
-  /** Sees the other requests while there is no member, and gives the body of the response. */
-  refuse(request: ServedRequest): string;
+  /** Sees the other requests while there is no member, and says why there is none. */
+  refuse(request: ServedRequest): { readonly code?: AbsenceCode; readonly text: string };
   /** Sees the requests that the member gets. */
   observe(request: ServedRequest): void;
 }
@@ -61,11 +62,12 @@ export class SharedPeerPort {
   #serve(request: ServedRequest): void {
     if (request.target === joinPath) this.#handlers.serveJoin(request);
     else if (this.#serveMember !== undefined) this.#serveMember(request);
-    else
-      request.respond(
-        503,
-        { "content-type": "text/plain; charset=utf-8", connection: "close" },
-        `${this.#handlers.refuse(request)}\n`,
-      );
+    else this.#refuse(request);
+  }
+
+  #refuse(request: ServedRequest): void {
+    const { code, text } = this.#handlers.refuse(request);
+    const headers = { "content-type": "text/plain; charset=utf-8", connection: "close" };
+    request.respond(503, code === undefined ? headers : { ...headers, [absenceHeader]: code }, `${text}\n`);
   }
 }

@@ -6,7 +6,7 @@
  *  list is open to the caller.
  */
 
-import { type ClusterReport, type Probe, peerUrlTaken, waitingToJoin } from "@etcd-ts/api/internal";
+import type { ClusterReport, Probe } from "@etcd-ts/api/internal";
 
 /** How long a member has to respond. The page waits longer for the whole report. */
 export const probeTimeoutMs = 2000;
@@ -20,8 +20,8 @@ export function redacted(report: ClusterReport): ClusterReport {
 }
 
 function redactedProbe(probe: Probe): Probe {
-  if (probe.kind === "failed")
-    return [waitingToJoin, peerUrlTaken].includes(probe.error) ? probe : { ...probe, error: "" };
+  // An error with a code is a fixed sentence that names nothing.
+  if (probe.kind === "failed") return probe.code === undefined ? { ...probe, error: "" } : probe;
   if (probe.kind !== "responded" || probe.view?.autoMembership === undefined) return probe;
   const { autoMembership } = probe.view;
   const steps = autoMembership.steps.map((step) => ({ ...step, name: "" }));

@@ -1,15 +1,15 @@
-import { peerUrlTaken, waitingToJoin } from "@etcd-ts/api/internal";
+import { absenceHeader, peerUrlTaken, waitingToJoin } from "@etcd-ts/api/internal";
 import { expect, test } from "vitest";
 import { redacted, shared } from "./report.js";
 import { probePeer } from "./survey.js";
 
 const peer = { id: 7n, name: "b", peerUrls: ["down", "up"], clientUrls: ["client"], isLearner: false };
 
-function network(status: number, body: string) {
+function network(status: number, body: string, headers = {}) {
   return {
     post: async ({ url }: { url: string }) => {
       if (url.startsWith("down")) throw new Error("connection refused");
-      return { status, headers: {}, body: Buffer.from(body) };
+      return { status, headers, body: Buffer.from(body) };
     },
   };
 }
@@ -28,11 +28,14 @@ test("a redacted report has no names or addresses", () => {
   expect(JSON.stringify(report)).not.toMatch(/secret|"down"|"client"/);
 });
 
-test("a peer that waits to join is reported as such, even when redacted, but without its reason", async () => {
-  const probe = await probePeer(network(503, `${waitingToJoin} (secret)`), { ...peer, peerUrls: ["up"] });
+test.each([
+  ["its code", network(503, "secret", { [absenceHeader]: "old-log" })],
+  ["the sentence of an earlier release", network(503, `${waitingToJoin} (secret)`)],
+])("a peer that waits to join is known by %s, even when redacted, but without its reason", async (_, refusing) => {
+  const probe = await probePeer(refusing, { ...peer, peerUrls: ["up"] });
   const members = [{ ...peer, id: "7", probe }];
   const report = redacted({ clusterId: "1", servedBy: "7", isProxied: false, isRedacted: false, members });
-  expect(report.members[0]?.probe).toEqual({ kind: "failed", error: waitingToJoin });
+  expect(report.members[0]?.probe).toEqual({ kind: "failed", error: waitingToJoin, code: "waiting-to-join" });
 });
 
 test("callers share a pending result, and a recent one", async () => {

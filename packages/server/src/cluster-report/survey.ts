@@ -1,6 +1,15 @@
 /** Makes the cluster report on a member, by asking every other member at its peer port. */
 
-import { type ClusterReport, type MemberView, type Probe, peerUrlTaken, waitingToJoin } from "@etcd-ts/api/internal";
+import {
+  type AbsenceCode,
+  absenceHeader,
+  type ClusterReport,
+  type MemberView,
+  type Probe,
+  peerUrlTaken,
+  waitingToJoin,
+  waitsToJoin,
+} from "@etcd-ts/api/internal";
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import type { Network } from "../env.js";
 import type { Member } from "../member/member.js";
@@ -9,6 +18,15 @@ import { probeTimeoutMs, redacted, shared } from "./report.js";
 
 const sharedMs = 500;
 const responseBytesMax = 64 * 1024;
+
+class AbsenceError extends Error {
+  readonly code: AbsenceCode;
+
+  constructor(code: AbsenceCode, message: string) {
+    super(message);
+    this.code = code;
+  }
+}
 
 /** The returned function never rejects. Nothing is sent to other members unless it is called. */
 export function clusterSurvey(member: Member, network: Network): () => Promise<ClusterReport> {
@@ -39,20 +57,24 @@ export async function probePeer(network: Pick<Network, "post">, { id, name, peer
   if (name === "") return { kind: "unstarted" };
   const probeUrl = async (url: string): Promise<Probe> => {
     const request = { method: "GET", headers: {}, timeoutMs: probeTimeoutMs, responseBytesMax } as const;
-    const { status, body } = await network.post({ ...request, url: `${url}${memberViewPath}` });
+    const { status, headers, body } = await network.post({ ...request, url: `${url}${memberViewPath}` });
     // Go etcd and earlier releases do not have the path.
     if (status === 404) return { kind: "responded" };
     const text = new TextDecoder().decode(body);
-    if (status === 503 && text.startsWith(waitingToJoin)) throw new Error(waitingToJoin);
+    // The report is open to everyone, so it leaves out what the process waits for.
+    if (status === 503 && waitsToJoin({ code: headers[absenceHeader], error: text })) {
+      throw new AbsenceError("waiting-to-join", waitingToJoin);
+    }
     if (status !== 200) throw new Error(`HTTP status ${status}`);
     const view = JSON.parse(text) as MemberView;
-    if (view.id !== String(id)) throw new Error(peerUrlTaken);
+    if (view.id !== String(id)) throw new AbsenceError("peer-url-taken", peerUrlTaken);
     return { kind: "responded", view };
   };
   try {
     return await Promise.any(peerUrls.map(probeUrl));
   } catch (error) {
     const [first] = (error as AggregateError).errors as unknown[];
+    if (first instanceof AbsenceError) return { kind: "failed", error: first.message, code: first.code };
     return { kind: "failed", error: first instanceof Error ? first.message : String(first) };
   }
 }

@@ -23,7 +23,7 @@ export class DiallingPeers {
       refuse: ({ headers }) => {
         if (clusterId !== undefined && headers["x-etcd-cluster-id"] === hexId(clusterId))
           this.#callers.noteDial(headers);
-        return "it is starting";
+        return { text: "it is starting" };
       },
       observe: () => {},
     });

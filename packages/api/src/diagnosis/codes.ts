@@ -1,0 +1,56 @@
+/**
+ * The codes with which a process says why it takes no part in the cluster, or why its leader adds no member. The diagnosis
+ * decides by them. Releases before 1.4 send only sentences, and this is the one place that reads those.
+ */
+
+import type { AutoMembershipView, ReportedMember } from "./cluster-state.js";
+
+/**
+ * - `waiting-to-join`: it runs with `--join`, and has no usable data.
+ * - `old-log`: the same, and the log in its `--wal-dir` keeps it from restoring a backup.
+ * - `identity-in-doubt`: it has a member's files, but must not use them as things stand.
+ * - `peer-url-taken`: another member has responded in its place.
+ */
+export type AbsenceCode = "waiting-to-join" | "old-log" | "identity-in-doubt" | "peer-url-taken";
+
+/** A peer port without a member sends the code in this header of its 503 responses. */
+export const absenceHeader = "x-etcd-ts-absence";
+
+// Earlier releases of `etcdctl doctor` recognise these sentences, so they must not change. None of them names anything.
+export const waitingToJoin = "it runs without usable data, and waits to found or join a cluster";
+export const waitingOnOldLog: string = `${waitingToJoin} (its --wal-dir has an old log, so it does not restore)`;
+export const heldAtStart = "it takes no part in the cluster, because its identity is in doubt";
+export const peerUrlTaken = "another member responds at its peer URL";
+
+/** The longer of two sentences with one beginning comes first. */
+const sentences: readonly (readonly [AbsenceCode, string])[] = [
+  ["old-log", waitingOnOldLog],
+  ["waiting-to-join", waitingToJoin],
+  ["identity-in-doubt", heldAtStart],
+  ["peer-url-taken", peerUrlTaken],
+];
+
+interface Absence {
+  readonly code?: string | undefined;
+  readonly error?: string | undefined;
+}
+
+/** The code that was sent. Without one that this release knows, it is the code of the sentence. */
+export function absenceOf({ code, error = "" }: Absence): AbsenceCode | undefined {
+  return (sentences.find(([known]) => known === code) ?? sentences.find(([, text]) => error.startsWith(text)))?.[0];
+}
+
+export function waitsToJoin(absence: Absence): boolean {
+  const code = absenceOf(absence);
+  return code === "waiting-to-join" || code === "old-log";
+}
+
+/** The member's process runs, but has lost its data. It cannot vote, and a restart does not help it. */
+export function isWaiting({ probe }: ReportedMember): boolean {
+  return waitsToJoin(probe);
+}
+
+/** Whether the leader adds no member because learners take all places. */
+export function isAtLearnerLimit({ waitingCode, waitingFor = "" }: AutoMembershipView): boolean {
+  return waitingCode === undefined ? waitingFor.includes("--max-learners") : waitingCode === "learner-limit";
+}
