@@ -1,4 +1,4 @@
-/** Loads the cluster and judges how it bears it. Source: etcdctl's `check`, by its output. */
+/** Puts load on the cluster, and judges its performance. Source: etcdctl's `check`, by its output. */
 
 import type { FlagSpec, FlagValues } from "@etcd-ts/cli";
 import { ExitCode, ExitError, flag, type Io, ProgressBar, quote, stringFlag } from "@etcd-ts/cli";

@@ -30,7 +30,7 @@ other files go under --prefix.`,
     flag("exit-code", "exit with 8 if there are keys to write or delete, also after --apply has done so"),
     stringFlag(
       "format",
-      "keys (an export), json, yaml or env; by default it is told by the file's name and content",
+      "keys (an export), json, yaml or env; by default it is detected from the file's name and content",
       "",
       {
         values: importFormats,

@@ -1,9 +1,9 @@
 /**
- * `member replace`: from a member that has to go to another that votes in its place, in the order that never costs the
- * quorum. One that is dead is removed first: while it counts, the cluster bears one failure less, and takes nobody in.
- * One that lives stays until the new one votes.
+ * `member replace` replaces a member in an order that never costs the quorum. A dead member is removed first: as long as it
+ * is listed, the cluster tolerates one failure fewer, and refuses to add a member. A live member stays until the new one is
+ * a voter.
  *
- * What is there already is not done again, so that the same command goes on where an earlier one was ended.
+ * Steps that are already done are skipped, so the same command resumes an interrupted replacement.
  */
 
 import { setTimeout as delay } from "node:timers/promises";
@@ -34,13 +34,13 @@ export const replaceCommand: Command = {
 
 A member that does not respond is removed first, and the new one is then added as a learner. A member that responds stays
 until the new one is a voter. The command prints the new member's settings, and waits until it has caught up and is promoted.
-If the command is interrupted, it prints how to go on.`,
+If the command is interrupted, it prints how to resume it.`,
   examples: `  # Replace a dead member with an empty one of the same name and address
   etcdctl member replace 8e9e05c52164694d
 
   # Move a member to another machine
   etcdctl member replace 8e9e05c52164694d m4 --peer-urls=http://10.0.0.4:2380`,
-  flags: [stringFlag("peer-urls", "comma separated peer URLs for the new member; by default those of the dead one.")],
+  flags: [stringFlag("peer-urls", "comma separated peer URLs for the new member; by default those of the old member.")],
   run: async (context) => {
     const [id, name] = context.args;
     if (id === undefined || context.args.length > 2) throw badArguments("member ID is not provided");
@@ -65,24 +65,24 @@ class Replacement {
     const urls = givenUrls === "" ? (old?.peerUrls.join(",") ?? "") : givenUrls;
     const name = givenName ?? old?.name ?? "";
     if (urls === "") throw new ExitError(ExitCode.error, "member not found");
-    const begun = members.find((member) => member.id !== this.#oldId && sharesUrl(member, peerUrls(urls)));
-    if (begun?.isLearner === false) {
-      throw new ExitError(ExitCode.error, `member ${hexId(begun.id)} votes already, and has these peer URLs`);
+    const resumed = members.find((member) => member.id !== this.#oldId && sharesUrl(member, peerUrls(urls)));
+    if (resumed?.isLearner === false) {
+      throw new ExitError(ExitCode.error, `member ${hexId(resumed.id)} already has these peer URLs, and is a voter`);
     }
-    if (old === undefined && begun === undefined) throw new ExitError(ExitCode.error, "member not found");
+    if (old === undefined && resumed === undefined) throw new ExitError(ExitCode.error, "member not found");
     if (name === "") throw badArguments("the new member's name is not provided");
     const isAlive = old !== undefined && (await this.#responds(old));
-    if (isAlive && begun === undefined && sharesUrl(old, peerUrls(urls))) {
+    if (isAlive && resumed === undefined && sharesUrl(old, peerUrls(urls))) {
       throw badArguments("the member responds: stop it first, or name the new member's --peer-urls");
     }
-    if (old !== undefined && !isAlive) await this.#removeDead(old, members, begun);
-    const id = begun?.id ?? (await this.#add(name, urls));
+    if (old !== undefined && !isAlive) await this.#removeDead(old, members, resumed);
+    const id = resumed?.id ?? (await this.#add(name, urls));
     const added = { id, name, peerUrls: urls };
     await this.#awaitVoter(added, { staysLearner: old?.isLearner === true, isAlive });
     if (isAlive) await this.#removeLive(old, id);
   }
 
-  /** Linearizable: a majority runs. */
+  /** The read is linearizable, so it succeeds only if a majority runs. */
   async #members(): Promise<readonly Member[]> {
     const { client, endpoints, timed } = this.#connected;
     try {
@@ -99,20 +99,20 @@ class Replacement {
     return (await this.#clientWhere(all, (id) => id === member.id)) !== undefined;
   }
 
-  /** A client of the first endpoint behind which is such a member. Members may advertise `localhost`, which is anyone. */
-  async #clientWhere(endpoints: readonly string[], isMeant: (id: bigint) => boolean): Promise<EtcdClient | undefined> {
+  /** A client of the first endpoint that responds with a matching id. A URL such as `localhost` may lead to another member. */
+  async #clientWhere(endpoints: readonly string[], matches: (id: bigint) => boolean): Promise<EtcdClient | undefined> {
     const { clientOf, timed } = this.#connected;
     const clients = endpoints.map(async (endpoint) => {
       const client = clientOf(endpoint);
       const { header } = await client.maintenance.status(timed);
-      if (!isMeant(header.memberId)) throw new Error("another member");
+      if (!matches(header.memberId)) throw new Error("another member responds at this endpoint");
       return client;
     });
     return Promise.any(clients).catch(() => undefined);
   }
 
-  /** A member's silence means something only if the others respond. They must also form a majority without it. */
-  async #removeDead(old: Member, members: readonly Member[], begun: Member | undefined): Promise<void> {
+  /** The member counts as dead only if a majority of the other voters responds. Otherwise our own connection may be at fault. */
+  async #removeDead(old: Member, members: readonly Member[], resumed: Member | undefined): Promise<void> {
     const others = members.filter((member) => member !== old && !member.isLearner);
     const responds = await Promise.all(others.map((member) => this.#responds(member)));
     const count = responds.filter(Boolean).length;
@@ -120,7 +120,7 @@ class Replacement {
       const seen = `neither it nor enough of the others respond at their client URLs (${count} of ${others.length})`;
       throw new ExitError(ExitCode.error, `member ${hexId(old.id)} is not removed: ${seen}`);
     }
-    const learners = members.filter((member) => member !== old && member !== begun && member.isLearner);
+    const learners = members.filter((member) => member !== old && member !== resumed && member.isLearner);
     const [learner] = learners;
     if (learner !== undefined && learners.length >= (await learnersMaxOf(others, this.#connected))) {
       const advice = "promote or remove it first, or raise --max-learners on all members";
@@ -133,17 +133,20 @@ class Replacement {
   async #add(name: string, urls: string): Promise<bigint> {
     const { client } = this.#connected;
     try {
-      const response = await this.#settled((options) =>
+      const response = await this.#retried((options) =>
         client.cluster.memberAdd(peerUrls(urls), { ...options, learner: true }),
       );
       return response.member?.id ?? 0n;
     } catch (error) {
       const rest = `etcdctl member add ${name} --learner --peer-urls=${urls}`;
-      throw new ExitError(ExitCode.error, `${messageOf(error)}; the new member is not added yet: ${rest}`);
+      throw new ExitError(
+        ExitCode.error,
+        `${messageOf(error)}; the new member is not added yet; to add it, run: ${rest}`,
+      );
     }
   }
 
-  /** Until the new member votes, or, in a learner's place, has started. */
+  /** Waits until the new member is a voter. If it replaces a learner, waits only until it has started. */
   async #awaitVoter(
     added: NewMember,
     { staysLearner, isAlive }: { readonly staysLearner: boolean; readonly isAlive: boolean },
@@ -156,8 +159,10 @@ class Replacement {
     if (staysLearner) this.#io.out("If it is a replica, also give it --replica.\n");
     for (let hasStarted = false; ; ) {
       if (!hasStarted) {
-        const ask = (): Promise<MemberListResponse> => client.cluster.memberList({ ...timed, linearizable: false });
-        hasStarted = (await this.#done(ask)).members.some(({ id, name }) => id === added.id && name !== "");
+        const request = (): Promise<MemberListResponse> => client.cluster.memberList({ ...timed, linearizable: false });
+        hasStarted = (await this.#retriedIdempotent(request)).members.some(
+          ({ id, name }) => id === added.id && name !== "",
+        );
         if (hasStarted) this.#io.out(`Member ${shown} has started\n`);
       }
       if (hasStarted && (staysLearner || (await this.#promoted(added.id)))) break;
@@ -167,7 +172,7 @@ class Replacement {
           throw new ExitError(ExitCode.interrupted, `member ${shown} is added; start it, and do not run this again`);
         }
         const again = `etcdctl member replace ${hexId(this.#oldId)} ${added.name} --peer-urls=${added.peerUrls}`;
-        throw new ExitError(ExitCode.interrupted, `member ${shown} is still a learner; to go on: ${again}`);
+        throw new ExitError(ExitCode.interrupted, `member ${shown} is still a learner; to resume, run: ${again}`);
       });
     }
     if (!staysLearner) this.#io.out(`Member ${shown} has caught up: promoted\n`);
@@ -181,7 +186,7 @@ class Replacement {
     } catch (error) {
       // An earlier request may have succeeded without a response.
       if (hasReason(error, ["memberNotLearner"])) return true;
-      if (hasReason(error, ["learnerNotReady", ...passing]) || isTimeout(error)) return false;
+      if (hasReason(error, ["learnerNotReady", ...transientReasons]) || isTimeout(error)) return false;
       throw error;
     }
   }
@@ -189,53 +194,56 @@ class Replacement {
   async #removeLive(old: Member, newId: bigint): Promise<void> {
     try {
       const own = await this.#clientWhere(old.clientUrls, (id) => id === old.id);
-      // Otherwise the cluster would be without a leader until it notices.
-      await this.#done(async (options) => {
+      // A leader hands over first, because its removal would leave the cluster without one until the next election.
+      await this.#retriedIdempotent(async (options) => {
         const leader = (await own?.maintenance.status(options))?.leader;
         if (leader === old.id) await own?.maintenance.moveLeader(newId, options);
       });
-      // The removed member may never learn of its removal, and so could not respond.
+      // The request goes to another member, because the old one may never learn of its removal, and so would not respond.
       const all = [...this.#connected.endpoints, ...(await this.#members()).flatMap(({ clientUrls }) => clientUrls)];
       const other = await this.#clientWhere(all, (id) => id !== old.id);
       await this.#remove(other ?? this.#connected.client, old);
     } catch (error) {
       const rest = `etcdctl member remove ${hexId(old.id)}`;
-      throw new ExitError(ExitCode.error, `${messageOf(error)}; the old member is not removed yet: ${rest}`);
+      throw new ExitError(
+        ExitCode.error,
+        `${messageOf(error)}; the old member is not removed yet; to remove it, run: ${rest}`,
+      );
     }
-    this.#io.out(`Member ${hexId(old.id)} removed: its process ends, its data directory can go\n`);
+    this.#io.out(`Member ${hexId(old.id)} removed: its process exits, and you can delete its data directory\n`);
   }
 
   async #remove({ cluster }: EtcdClient, { id }: Member): Promise<void> {
-    await this.#done((options) => cluster.memberRemove(id, options)).catch((error: unknown) => {
+    await this.#retriedIdempotent((options) => cluster.memberRemove(id, options)).catch((error: unknown) => {
       // An earlier request has succeeded without a response.
       if (!hasReason(error, ["memberNotFound"])) throw error;
     });
   }
 
-  /** Like `#settled`, for an idempotent request, which is also repeated after a timeout. */
-  #done<T>(ask: (options: Connected["timed"]) => Promise<T>): Promise<T> {
-    return this.#settled(ask, (error) => hasReason(error, passing) || isTimeout(error));
+  /** Like `#retried`, and also repeats the request after a timeout. */
+  #retriedIdempotent<T>(request: (options: Connected["timed"]) => Promise<T>): Promise<T> {
+    return this.#retried(request, (error) => hasReason(error, transientReasons) || isTimeout(error));
   }
 
-  /** Repeats what is refused while the cluster is still getting used to a change. */
-  async #settled<T>(
-    ask: (options: Connected["timed"]) => Promise<T>,
-    mayPass = (error: unknown): boolean => hasReason(error, passing),
+  /** Repeats a request while it gets a transient refusal, as it does for some seconds after a change of members. */
+  async #retried<T>(
+    request: (options: Connected["timed"]) => Promise<T>,
+    isTransient = (error: unknown): boolean => hasReason(error, transientReasons),
   ): Promise<T> {
     const deadline = performance.now() + settleMs;
     for (;;) {
       try {
-        return await ask(this.#connected.timed);
+        return await request(this.#connected.timed);
       } catch (error) {
-        if (!mayPass(error) || performance.now() > deadline) throw error;
+        if (!isTransient(error) || performance.now() > deadline) throw error;
         await delay(pollMs);
       }
     }
   }
 }
 
-/** Refusals before anything was done, which end by themselves. */
-const passing: readonly Reason[] = ["unhealthy", "noLeader", "badLeaderTransferee", "notSupportedForLearner"];
+/** These refusals are transient, and the refused request has changed nothing. */
+const transientReasons: readonly Reason[] = ["unhealthy", "noLeader", "badLeaderTransferee", "notSupportedForLearner"];
 
 function hasReason(error: unknown, reasons: readonly Reason[]): boolean {
   return isEtcdError(error) && reasons.some((reason) => reason === error.reason);

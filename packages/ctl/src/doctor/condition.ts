@@ -108,7 +108,7 @@ function checkQuota(all: readonly Measured[], context: RemedyContext): readonly 
     result("quota", "ok", message),
     ...fragmented.map(({ member, size, inUse }) => {
       const command = `${context.tools?.etcdctl(shellWord(member.clientUrls[0] ?? ""))} --command-timeout=10m defrag`;
-      const step = { text: "Defragment it. A Go member serves nobody meanwhile.", commands: [command] };
+      const step = { text: "Defragment it. A Go member serves no requests meanwhile.", commands: [command] };
       return result(
         "quota",
         "warning",

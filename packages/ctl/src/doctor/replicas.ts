@@ -29,7 +29,7 @@ function checkOwnQuota({ member, metrics }: Measured): readonly CheckResult[] {
   const used = gauge(metrics, "etcd_mvcc_db_total_size_in_use_in_bytes") ?? 0;
   if (member.probe.view?.replica === undefined || quota <= 0 || used < quota) return [];
   const sizes = `takes ${humanBytes(used)}, which is over its quota of ${humanBytes(quota)}`;
-  const message = `The database of the replica ${nameOf(member)} ${sizes}. It goes on, and raises no alarm.`;
+  const message = `The database of the replica ${nameOf(member)} ${sizes}. It keeps serving, and raises no alarm.`;
   const text = "Check that its disk is large enough, and give it the --quota-backend-bytes of the voters.";
   return [result("replicas", "warning", message, { text, commands: [] })];
 }

@@ -26,7 +26,7 @@ import type { UpstreamStream, WatchedRange } from "./upstream-stream.js";
 import { WatchOutbox } from "./watch-outbox.js";
 import { cutResponse, responseSizes, revisionOf } from "./watch-responses.js";
 
-/** As many as a member bears on one stream. */
+/** A member allows as many on one stream. */
 const watchesMax = 100_000;
 /** The id in a response that refuses a watch, or is about all of the stream. */
 const noWatchId = -1n;
