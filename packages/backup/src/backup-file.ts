@@ -2,7 +2,7 @@
  * The files of a backup directory, as their names describe them. A listing alone gives the histories, their chains and
  * their gaps. A file never changes once it has its name.
  *
- * Format 2: `TIME-CLUSTER-HISTORY-INDEX-KIND-REVISIONS.EXTENSION`
+ * Backup format 2: `TIME-CLUSTER-HISTORY-INDEX-KIND-REVISIONS.EXTENSION`
  *
  *     20261223T120000.000Z-cdf818194e3a8c32-3f9a01bc-1260-full-1234.db              a snapshot at Raft index 1260
  *     20261223T120000.000Z-cdf818194e3a8c32-3f9a01bc-1260-state-1234.pb             leases, users... before that snapshot
@@ -14,7 +14,7 @@
  * Further extensions (`.pb.gz.age`) name encodings of the whole file. Such a file has its place in the catalogue, and
  * a version that does not know the encoding says so when the file is needed.
  *
- * Format 1 names neither cluster nor index: `20261223T120000Z-full-1234.db`, `20261223T130000Z-changes-1235-1300.pb`.
+ * Backup format 1 names neither cluster nor index: `20261223T120000Z-full-1234.db`, `20261223T130000Z-changes-1235-1300.pb`.
  */
 
 import { basename } from "node:path";
@@ -30,7 +30,7 @@ export interface BackupFile {
   readonly first: number;
   readonly last: number;
   readonly sizeBytes: number;
-  /** It is undefined in format 1. */
+  /** It is undefined in backup format 1. */
   readonly origin?: FileOrigin | undefined;
   /** It is undefined when `path` is a plain local file. */
   readonly content?: FileContent | undefined;
@@ -85,7 +85,7 @@ export function parseFileName(name: string): FileDescription | undefined {
   return { ...described, origin: { clusterId: BigInt(`0x${cluster}`), history, ...indexes } };
 }
 
-/** Returns the name in format 2. */
+/** Returns the name in backup format 2. */
 export function fileNameOf(file: FileDescription & { readonly origin: FileOrigin }): string {
   const { kind, takenAt, first, last, origin } = file;
   const isChanges = kind === "changes";

@@ -324,7 +324,7 @@ export class BackupRun {
       return history.gaps.at(-1)?.message ?? "another backup ran at the same time as the last full one";
     }
     const { full, changes } = readable.backup.chain;
-    if (full.origin === undefined) return "the last backup is in format 1";
+    if (full.origin === undefined) return "the last file is in backup format 1";
     if (isOld(full, fullIntervalMs)) return "the last full one is old";
     if (totalBytesOf(changes) > Math.max(full.sizeBytes, full.content === undefined ? 0 : outgrownBytesMin))
       return "the changes have outgrown the last full one";

@@ -21,7 +21,7 @@ import { filesIn } from "./directory.js";
 
 export interface Chain {
   readonly full: BackupFile;
-  /** How leases, users, alarms and the compaction revision came to be what they are in `full`. None in format 1. */
+  /** How leases, users, alarms and the compaction revision came to be what they are in `full`. None in backup format 1. */
   readonly state?: BackupFile | undefined;
   /** Each goes on where the one before it ends. */
   readonly changes: readonly BackupFile[];
@@ -29,7 +29,7 @@ export interface Chain {
 
 export interface History {
   readonly id: string;
-  /** It is undefined when all its files are in format 1. */
+  /** It is undefined when all its files are in backup format 1. */
   readonly clusterId: bigint | undefined;
   /** The chains are sorted oldest first. */
   readonly chains: readonly Chain[];
@@ -103,7 +103,7 @@ function historyOf(id: string, format1: readonly NamedFile[], format2: readonly 
 }
 
 /**
- * Format 1 does not name histories. One ends where the revisions go back, and at the full backup that a history in format 2
+ * Backup format 1 does not name histories. One ends where the revisions go back, and at the full backup that a history in backup format 2
  * continues. Its id comes from the name of its last full backup, which retention removes last.
  */
 function format1Histories(files: readonly NamedFile[], continued: ReadonlySet<string>): Map<string, NamedFile[]> {
@@ -215,7 +215,7 @@ function addTo<Value>(groups: Map<string, Value[]>, key: string, value: Value): 
   else group.push(value);
 }
 
-/** Format 1 does not name its cluster. */
+/** Backup format 1 does not name its cluster. */
 export function mayBeOfCluster(history: History, clusterId: bigint | undefined): boolean {
   return (history.clusterId ?? clusterId) === clusterId;
 }

@@ -1,12 +1,12 @@
 /**
- * Changes as a file of messages (message-file.ts). Format 2, which is written, has three sections:
+ * Changes as a file of messages (message-file.ts). Backup format 2, which is written, has three sections:
  *
  *     etcd-changes 2
  *     a backuppb.FileHeader
  *     a backuppb.StateChange for each change to leases, users, roles, alarms and the compaction revision, in order
  *     a backuppb.KeyRecord for each change to a key, in order; none in the state file of a full backup
  *
- * Format 1, which is only read, has two:
+ * Backup format 1, which is only read, has two:
  *
  *     etcd-changes 1
  *     a mvccpb.Event for each change to a key, in order
@@ -41,10 +41,10 @@ export type RecordVisitor = (record: KeyRecord) => Promise<unknown> | undefined;
 
 /** All of a file but its keys. */
 export interface FileState {
-  /** It is undefined in format 1. */
+  /** It is undefined in backup format 1. */
   readonly header: FileHeader | undefined;
   readonly changes: readonly StateChange[];
-  /** Only files in format 1 list leases here. */
+  /** Only files in backup format 1 list leases here. */
   readonly leases: readonly Lease[];
 }
 
@@ -82,7 +82,7 @@ export async function writeChangesFile(
   }
 }
 
-/** Resolves with undefined in format 1. This and the other readers reject with `UnreadableFileError`. */
+/** Resolves with undefined in backup format 1. This and the other readers reject with `UnreadableFileError`. */
 export async function readHeader(file: BackupFile, content: CheckedFile): Promise<FileHeader | undefined> {
   return (await begin(file, content)).header;
 }

@@ -23,7 +23,7 @@ import { stateParts } from "./unversioned-state.js";
 
 export interface HistoryReport {
   readonly id: string;
-  /** It is undefined when all its files are in format 1. */
+  /** It is undefined when all its files are in backup format 1. */
   readonly clusterId: bigint | undefined;
   readonly sizeBytes: number;
   /** One for each chain, oldest first. */
@@ -322,7 +322,7 @@ async function oldestRevisionOf({ path }: BackupFile): Promise<number> {
   }
 }
 
-/** Continuous backup records a proof but no hash. Format 1 records neither, so its keys are only read. */
+/** Continuous backup records a proof but no hash. Backup format 1 records neither, so its keys are only read. */
 async function verifyKeys(
   chain: Chain,
   header: FileHeader | undefined,

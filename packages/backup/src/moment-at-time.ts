@@ -26,7 +26,7 @@ import { eachConcurrently } from "./repository.js";
 export interface KnownMoment {
   readonly time: Date;
   readonly revision: number;
-  /** It is undefined in format 1. */
+  /** It is undefined in backup format 1. */
   readonly index: number | undefined;
   /** It is set when the cluster may have had a later revision at the wanted time. */
   readonly candidates?: Candidates | undefined;
@@ -126,7 +126,7 @@ export async function momentAtTime(
   return withCandidates(known);
 }
 
-/** Returns the other changes files in format 2 that start before `next` ends. */
+/** Returns the other changes files in backup format 2 that start before `next` ends. */
 function overlapping(files: readonly NamedFile[], next: NamedFile): readonly NamedFile[] {
   if (next.origin === undefined) return [];
   return files
@@ -215,16 +215,16 @@ function refuseAmbiguous(stamps: readonly Stamp[], time: Date): void {
 }
 
 /**
- * After a downgrade, an earlier release continues the chain in format 1. Files in format 2 count as later than any in format
- * 1, so without this check a time in that period would restore the older keys of the last file in format 2.
+ * After a downgrade, an earlier release continues the chain in backup format 1. Files in backup format 2 count as later than any in backup format
+ * 1, so without this check a time in that period would restore the older keys of the last file in backup format 2.
  */
 function refuseLaterFormat1(history: History, before: readonly NamedFile[], time: Date): void {
   const format2 = before.findLast(({ origin }) => origin !== undefined);
   const format1 = before.findLast(({ origin, last }) => origin === undefined && last > (format2?.last ?? last));
   if (format1 === undefined) return;
   throw new BackupError(
-    `cannot restore the state at ${time.toISOString()}: history ${history.id} has backups in format 2 up to revision ` +
-      `${format2?.last} by then, and in format 1, where only keys are exact, up to revision ${format1.last}; choose one with --revision`,
+    `cannot restore the state at ${time.toISOString()}: history ${history.id} has files in backup format 2 up to revision ` +
+      `${format2?.last} by then, and in backup format 1, where only keys are exact, up to revision ${format1.last}; choose one with --revision`,
   );
 }
 
@@ -246,7 +246,7 @@ function lossBetween(
   return isLost ? `${missingBetween(last.last, previous.revision)} is missing before ${nameOf(next)}` : undefined;
 }
 
-/** Resolves with undefined for a full backup and in format 1. */
+/** Resolves with undefined for a full backup and in backup format 1. */
 async function headerOf(file: NamedFile): Promise<FileHeader | undefined> {
   if (file.kind === "full" || file.origin === undefined) return undefined;
   const content = await openChecked(file);

@@ -9,12 +9,12 @@ import type { Pacer } from "./pacer.js";
 import { prefetch } from "./repository.js";
 import type { Moment } from "./timeline.js";
 
-/** `state` and `position` are those of its end. In format 1 `state` is the full backup's, and the index is 0. */
+/** `state` and `position` are those of its end. In backup format 1 `state` is the full backup's, and the index is 0. */
 export interface ReadableChain extends Moment {
   /** Up to its first file that cannot be read. The caller closes it. */
   readonly backup: OpenChain;
   /**
-   * The header of the chain's last file. It is undefined in format 1, and for a full backup that has lost its state
+   * The header of the chain's last file. It is undefined in backup format 1, and for a full backup that has lost its state
    * file.
    */
   readonly header: FileHeader | undefined;

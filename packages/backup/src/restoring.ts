@@ -109,14 +109,14 @@ export async function refusalToChoose(repository: Repository): Promise<string | 
 }
 
 /**
- * After a downgrade, an earlier release continues the chain in format 1 past the newest file in format 2. That chain has
+ * After a downgrade, an earlier release continues the chain in backup format 1 past the newest file in backup format 2. That chain has
  * later keys but may have older users and roles, so neither is the default.
  */
 function refuseMixedFormats(directory: string, history: History): void {
   const last = highestRevisionOf(history);
   if (last <= history.newest.last) return;
   throw new BackupError(
-    `${directory} has backups in format 2 up to revision ${history.newest.last}, and in format 1, where only keys are ` +
+    `${directory} has files in backup format 2 up to revision ${history.newest.last}, and in backup format 1, where only keys are ` +
       `exact, up to revision ${last}; choose one with --revision`,
   );
 }
@@ -159,7 +159,7 @@ async function search(
     // Later full backups are compacted at least as far.
     if (found === undefined && causes.size === 0) break;
     if (found === undefined || (found.isCutShort && needsAll)) continue;
-    // A time in format 1 names only a revision. A later backup knows the last state of that revision, not the one at that time.
+    // A time in backup format 1 names only a revision. A later backup knows the last state of that revision, not the one at that time.
     const isOfLaterTime = moment !== undefined && moment.index === undefined && found.lastFile.origin !== undefined;
     const approximate = isOfLaterTime ? stateParts : found.approximate;
     if (best === undefined || approximate.length < best.approximate.length) {

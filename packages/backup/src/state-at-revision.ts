@@ -112,7 +112,7 @@ async function goForward(replay: Replay, history: History | undefined): Promise<
   for (const file of backup.chain.changes) {
     if (isPast(replay, replay.lastFile)) return;
     const hasKeys = file.first <= Math.min(revision, file.last);
-    // Format 1 says nothing about a revision before its first.
+    // Backup format 1 says nothing about a revision before its first.
     if (!hasKeys && file.origin === undefined) return;
     const content = hasKeys ? await backup.stateIn(file) : await readOptional(replay, file);
     if (content === undefined) break;

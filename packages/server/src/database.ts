@@ -9,8 +9,8 @@ import type { RowReader } from "@etcd-ts/store/internal";
 
 /**
  * The tables, by number: etcd's buckets, in byte order of their names, and one for rows whose key is too long for the
- * database, and one that says whose database this is (owner.ts), which is not replicated. Format 1 stores
- * the names and format 2 the numbers, so a new table goes to the end.
+ * database, and one that says whose database this is (owner.ts), which is not replicated. Data format 1 stores
+ * the names and data format 2 the numbers, so a new table goes to the end.
  */
 export const tableNames: readonly [...BucketName[], "overflow", "owner"] = [
   "alarm",
@@ -27,7 +27,7 @@ export const tableNames: readonly [...BucketName[], "overflow", "owner"] = [
   "owner",
 ];
 
-/** The tables of format 1: with the one that only storage/checksums/ reads and writes, and that is not copied with the others. */
+/** The tables of data format 1: with the one that only storage/checksums/ reads and writes, and that is not copied with the others. */
 export const storedTableNames: readonly string[] = [...tableNames, "checksums"];
 export const checksumsTable: number = tableNames.length;
 
@@ -56,7 +56,7 @@ export interface RowDigest {
   readonly weighted: number;
 }
 
-/** Format 1 stores each row as a row of LMDB. Format 2 stores compressed blocks with checksums (storage/blocks/). */
+/** Data format 1 stores each row as a row of LMDB. Data format 2 stores compressed blocks with checksums (storage/blocks/). */
 export type DataFormat = 1 | 2;
 
 export interface ScrubPosition {
@@ -109,7 +109,7 @@ export interface PinnedDatabase {
   isCold?(): boolean;
   /** @internal As `Database.fetch`. */
   fetch?(table: number, key: Uint8Array, wanted: WantedRows): Promise<void> | undefined;
-  /** Pinned reads of format 1 are not checked row by row: whoever reads a whole table passes its rows to this. */
+  /** Pinned reads of data format 1 are not checked row by row: whoever reads a whole table passes its rows to this. */
   startCheck?(table: number): TableCheck | undefined;
   /** Call this once. Nothing may be read afterwards. */
   release(): void;
@@ -137,7 +137,7 @@ export interface DatabaseIntegrity {
   tableDigests(): readonly RowDigest[];
   /**
    * Checks about `bytesMax` of what is stored, from a position that an earlier step returned or from the beginning. A
-   * large database does that off the event loop. Rejects with `DatabaseDamagedError`. Absent in format 1.
+   * large database does that off the event loop. Rejects with `DatabaseDamagedError`. Absent in data format 1.
    */
   scrub?(from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubStep>;
 }
@@ -155,7 +155,7 @@ export interface WantedRows {
 /** @internal The key is valid during the call, which must not read any database. False ends the scan. */
 export type SizeVisitor = (key: Uint8Array, valueBytes: number) => boolean;
 
-/** @internal Consecutive rows that match their checksums, and a leaf of format 2 that holds nothing else. All are views. */
+/** @internal Consecutive rows that match their checksums, and a leaf of data format 2 that holds nothing else. All are views. */
 export interface Leaf {
   readonly stored: Uint8Array;
   readonly rows: readonly { readonly key: Uint8Array; readonly value: Uint8Array }[];
@@ -164,7 +164,7 @@ export interface Leaf {
 /** @internal The leaf is valid during the call, which must not read any database. False ends the scan. */
 export type LeafVisitor = (leaf: Leaf) => boolean;
 
-/** @internal How rows move between two databases of format 2 without being encoded again. */
+/** @internal How rows move between two databases of data format 2 without being encoded again. */
 export interface Leaves {
   /** Visits the rows from `lo` on. Throws `DatabaseDamagedError`. */
   scan(table: number, lo: Uint8Array, visit: LeafVisitor): void;

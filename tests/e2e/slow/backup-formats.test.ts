@@ -131,7 +131,7 @@ test("a directory in format 1 goes on in format 2 for the same data, and for no 
     expect(await stateOf(subject.client)).toEqual(states.at(-1));
     await subject.client.kv.put("d", "1");
     const backup = await takeBackup(subject.client, directory, options);
-    expect(backup).toMatchObject({ reason: "the last backup is in format 1", isNewHistory: false });
+    expect(backup).toMatchObject({ reason: "the last file is in backup format 1", isNewHistory: false });
     const [history, ...others] = await listBackups(directory);
     expect([history.ranges.map(({ format }) => format), others]).toEqual([[1, 1, 2], []]);
     expect(await findRestorePoint(directory, undefined)).toMatchObject({ revision: 11, approximate: [] });
@@ -170,7 +170,9 @@ test("changes that an earlier release adds in format 1 after a backup in format 
   expect(await findRestorePoint(directory, undefined)).toMatchObject({ revision: 9, approximate: [] });
   renameSync(join(root, name), join(directory, name));
   await expect(findRestorePoint(directory, undefined)).rejects.toThrow(/revision 9, .* revision 10; choose one/);
-  await expect(findRestorePoint(directory, undefined, { time: new Date("2100-01-01") })).rejects.toThrow(/in format 1/);
+  await expect(findRestorePoint(directory, undefined, { time: new Date("2100-01-01") })).rejects.toThrow(
+    /in backup format 1/,
+  );
   expect(await findRestorePoint(directory, 9)).toMatchObject({ approximate: [] });
   expect(await restoredStateOf(await findRestorePoint(directory, 10))).toEqual(states.at(-1));
   await expect(findRestorePoint(directory, 11)).rejects.toThrow("the last is 10");

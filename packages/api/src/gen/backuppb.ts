@@ -686,7 +686,7 @@ export function encodeStateChange(message: StateChangeInit, target: Uint8Array, 
   return at;
 }
 
-/** The first message of a backup file in format 2. */
+/** The first message of a backup file in backup format 2. */
 export interface FileHeader {
   readonly clusterId: bigint;
   /** Eight hexadecimal digits, chosen at random for the first backup of a history. */

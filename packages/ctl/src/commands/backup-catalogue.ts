@@ -104,7 +104,7 @@ function simpleText(history: HistoryReport): string {
   const lines = [`History ${id} of cluster ${clusterText(clusterId)}, ${humanBytes(sizeBytes)}${statusText(history)}`];
   for (const range of ranges) {
     const { format, firstRevision, lastRevision, fileCount, uncertainties } = range;
-    const files = `${fileCount} ${fileCount === 1 ? "file" : "files"}${format === 1 ? " in format 1" : ""}`;
+    const files = `${fileCount} ${fileCount === 1 ? "file" : "files"}${format === 1 ? " in backup format 1" : ""}`;
     const size = humanBytes(range.sizeBytes);
     lines.push(`  Revisions ${firstRevision} to ${lastRevision}, backed up ${timesText(range)}, ${files}, ${size}`);
     lines.push(...uncertainties.map((uncertainty) => `    ${uncertaintyText(uncertainty)}`));

@@ -1,4 +1,4 @@
-/** LMDB with checksums (storage/blocks/; for format 1 storage/checksums/): how every database is opened. */
+/** LMDB with checksums (storage/blocks/; for data format 1 storage/checksums/): how every database is opened. */
 
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";

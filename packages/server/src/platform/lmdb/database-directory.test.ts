@@ -35,7 +35,7 @@ test("a database is live once it was switched to, and the others are removed", a
 test("data that a newer build has written are refused, and stay", async () => {
   writeFileSync(`${member}/CURRENT`, "lmdb-1 3\n");
   mkdirSync(`${member}/lmdb-1`);
-  await expect(removeStrays(disk, member)).rejects.toThrow("written by a newer build of etcd-ts (its format is 3");
+  await expect(removeStrays(disk, member)).rejects.toThrow("written by a newer build of etcd-ts (its data format is 3");
   expect(existsSync(`${member}/lmdb-1`)).toBe(true);
 });
 

@@ -109,7 +109,7 @@ export interface LmdbOptions extends DatabaseOptions {
 }
 
 /**
- * What is slow about it, writing and syncing, is done off the loop. A new file gets the tables of format 1 unless another
+ * What is slow about it, writing and syncing, is done off the loop. A new file gets the tables of data format 1 unless another
  * is given. Rejects with `DatabaseFileError` or `DiskError`.
  */
 export async function openLmdbDatabase(directory: string, options: LmdbOptions = {}): Promise<RawLmdb> {

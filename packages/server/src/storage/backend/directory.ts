@@ -33,7 +33,7 @@ export interface ReceivedDatabase {
  * the name, so that builds which do not know it say so.
  */
 const dataFormat = 2;
-/** In RECEIVED. Builds that know only format 1 cannot read it there, so they do not switch to the database. */
+/** In RECEIVED. Builds that know only data format 1 cannot read it there, so they do not switch to the database. */
 const receivedFormat = `format${dataFormat}`;
 
 /**
@@ -54,7 +54,7 @@ export async function currentDatabase(disk: Disk, member: string): Promise<strin
     throw new Error(withAdvice(finding, pointCurrent(member, names)));
   }
   if (format !== "1" && Number(format) !== dataFormat) {
-    const versus = `its format is ${format}, this build knows ${dataFormat}`;
+    const versus = `its data format is ${format}, this build knows ${dataFormat}`;
     throw new NewerFormatError(
       `${member} was written by a newer build of etcd-ts (${versus}): start that one, or one after it`,
     );
@@ -134,8 +134,8 @@ export async function switchDatabase(
 }
 
 /**
- * Makes CURRENT name the format unless it does, as after an operator has written it. A build that knows only format 1
- * would take a database of format 2 for an empty one.
+ * Makes CURRENT name the format unless it does, as after an operator has written it. A build that knows only data format 1
+ * would take a database of data format 2 for an empty one.
  */
 export async function requireCurrentFormat(disk: Disk, member: string): Promise<void> {
   const bytes = await disk.readFile(`${member}/${currentName}`);

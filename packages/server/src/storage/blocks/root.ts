@@ -89,7 +89,7 @@ export function decodeRoot(bytes: Uint8Array): Root {
   if (end < headerBytes || int32At(bytes, end) !== (crc32c(0, bytes, 0, end) | 0)) {
     throw new BlockDamage("its root does not match its checksum");
   }
-  if (bytes[0] !== format) throw new Error(`the database has format ${bytes[0]}, this build knows ${format}`);
+  if (bytes[0] !== format) throw new Error(`the database has data format ${bytes[0]}, this build knows ${format}`);
   const trees: (Tree | undefined)[] = [];
   for (let at = headerBytes; at < end; ) {
     const height = bytes[at] as number;

@@ -8,7 +8,7 @@
  * When the value of one row has changed, the difference of `weighted` is the difference of `sum` times that row's
  * weight, which identifies the row.
  *
- * Format 2 keeps a digest in each reference to a block. In format 1 the digests of all tables are stored as one row, which each commit replaces (big-endian):
+ * Data format 2 keeps a digest in each reference to a block. In data format 1 the digests of all tables are stored as one row, which each commit replaces (big-endian):
  *
  *     u8   version, 1
  *     u64  id of the commit that wrote the row

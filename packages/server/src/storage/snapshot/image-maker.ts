@@ -67,7 +67,7 @@ export class ImageMaker {
     return this.withStream({ compression, takesLeaves: false }, use);
   }
 
-  /** @internal As `withRowStream`. It is a leaf stream if the receiver takes that, and the database has format 2. */
+  /** @internal As `withRowStream`. It is a leaf stream if the receiver takes that, and the database has data format 2. */
   withStream<Result>(
     { compression, takesLeaves }: { readonly compression: Compression; readonly takesLeaves: boolean },
     use: (image: SentImage, type: StreamType) => Promise<Result>,

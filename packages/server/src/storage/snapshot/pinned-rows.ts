@@ -88,10 +88,10 @@ export class PinnedRows {
     for (const long of longRows.slice(nextLong)) visitor(...long);
   }
 
-  /** As `visit` for the bucket `key`, which has no long rows, a leaf at a time. The database must have format 2. */
+  /** As `visit` for the bucket `key`, which has no long rows, a leaf at a time. The database must have data format 2. */
   *visitLeaves(visitor: (leaf: Leaf) => void): Generator<undefined, void, undefined> {
     const { scanLeaves } = this.#pinned;
-    assert(scanLeaves !== undefined, "only a database of format 2 is sent as leaves");
+    assert(scanLeaves !== undefined, "only a database of data format 2 is sent as leaves");
     const table = tableOf("key");
     const check = this.#pinned.startCheck?.(table);
     for (let next: Uint8Array | undefined = emptyBytes; next !== undefined; ) {
