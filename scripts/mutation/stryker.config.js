@@ -1,0 +1,95 @@
+/**
+ * Mutation testing of the files that decide to stop a member, to replace or choose data, or to change the leader.
+ * CONTRIBUTING.md has the command.
+ */
+
+import { existsSync } from "node:fs";
+import { parseArgs } from "node:util";
+
+/**
+ * For each directory, the deciding files by name. Each is tried with its own test file, and with the other quick tests of
+ * the directory that are listed for it.
+ */
+const decisions = {
+  "packages/server/src/bootstrap": {
+    "configured-member": [],
+    "crash-counter": [],
+    "database-facts": [],
+    "find-database": ["outdated-import"],
+    "force-new-cluster": ["open-log"],
+    "import-checks": [],
+    join: [],
+    "lost-records": ["open-log"],
+    "matching-snapshot-record": ["open-log"],
+    "misplaced-log": ["open-log"],
+    "open-log": [],
+    "orphaned-log": [],
+    "other-databases": ["outdated-import"],
+    "outdated-import": [],
+    "restore-from": ["orphaned-log"],
+  },
+  "packages/server/src/auto-membership": {
+    "cluster-choice": [],
+    "forced-start": [],
+    founding: [],
+    identity: ["verdict"],
+    "identity-watch": [],
+    "member-files": [],
+    plan: [],
+    witnesses: ["identity", "identity-watch", "verdict"],
+  },
+  "packages/server/src/quarantine": { "data-state": ["data-state-keeper"], "data-state-keeper": [], quarantine: [] },
+  "packages/server/src/maintenance": { "corruption-monitor": [], "hash-vote": [] },
+  "packages/server/src/repair": { "copy-sender": [], repairer: ["repair-service"], "repair-service": [] },
+  "packages/server/src/embed": { "member-end": [] },
+  "packages/server/src/consensus": {
+    campaigns: [],
+    "disk-stall": [],
+    "fast-failover": [],
+    "forced-election": [],
+    "leader-removal": [],
+    leadership: [],
+    "proposal-queue": [],
+  },
+  "packages/server/src/member": {
+    "leader-preference": [],
+    "preferred-leader": [],
+    "snapshot-installer": [],
+    "takeover-rules": [],
+  },
+  "packages/backup/src": { candidates: [], lineage: [], restoring: [], retention: [], succession: [], verdict: [] },
+  "packages/api/src/diagnosis": { recovery: ["findings"] },
+};
+
+const all = Object.entries(decisions).flatMap(([directory, files]) =>
+  Object.entries(files).map(([name, others]) => ({
+    file: `${directory}/${name}.ts`,
+    tests: [name, ...others].map((test) => `${directory}/${test}.test.ts`).filter((test) => existsSync(test)),
+  })),
+);
+
+// With `--mutate`, only the tests of those files run. A file may be followed by a range of lines.
+const { mutate } = parseArgs({ options: { mutate: { type: "string", short: "m" } }, strict: false }).values;
+const named = mutate?.split(",").map((each) => each.split(":")[0]) ?? all.map(({ file }) => file);
+const unknown = named.find((name) => !existsSync(name) || !all.some(({ file }) => file === name));
+if (unknown !== undefined) throw new Error(`${unknown} does not exist, or is not listed in stryker.config.js`);
+const chosen = all.filter(({ file }) => named.includes(file));
+// With Stryker's own option `testFiles`, the mutants of a module's constants survive whatever the tests check.
+process.env.MUTATION_TESTS = [...new Set(chosen.flatMap(({ tests }) => tests))].join(",");
+
+// biome-ignore lint/style/noDefaultExport: Stryker reads the default export.
+export default {
+  mutate: named,
+  testRunner: "vitest",
+  vitest: { configFile: "scripts/mutation/vitest.config.js", related: false },
+  // A timeout counts as a caught mutant, so a busy machine must not cause one.
+  timeoutMS: 60_000,
+  // Stryker would load the compiler's JavaScript API to rewrite this file, and TypeScript 7 has none.
+  tsconfigFile: "",
+  disableTypeChecks: false,
+  ignorePatterns: ["/build", "/tests", "/packages/*/{bundle,dist,lib}"],
+  tempDirName: "build/mutation/sandbox",
+  reporters: ["clear-text", "progress", "html"],
+  clearTextReporter: { reportTests: false, logTests: false },
+  htmlReporter: { fileName: "build/mutation/report.html" },
+};
