@@ -137,7 +137,7 @@ export const diskBugs: readonly Bug[] = [
     name: "log-replayed-onto-lost-database",
     history: "our own: a restored member whose database is lost replays its log onto an empty one, and serves that",
     file: "server/src/bootstrap/matching-snapshot-record.ts",
-    find: "return entry?.term === later.term && !isRestored;",
+    find: "return entry?.term === later.term && !isFoundingEntry(entry);",
     replace: "return entry?.term === later.term;",
     replay: {
       seed: 1,
