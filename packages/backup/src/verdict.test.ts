@@ -197,7 +197,8 @@ const manual = readFileSync(new URL("../../../docs/internals/backup-choice.md", 
 test.each([...allFacts.keys()].map((judge) => [judge.name, judge]))("%s has the rows of its table", (name, judge) => {
   const section = manual.split(/^#+ /m).find((text) => text.includes(`\`${name}\``));
   const documented = [...section.matchAll(/\| `([a-z-]+)` \|$/gm)].map(([, kind]) => kind);
-  expect([...String(judge).matchAll(/verdict\)?\(\s*"([a-z-]+)"/g)].map(([, kind]) => kind)).toEqual(documented);
+  // The mutation tester puts its own code before the string.
+  expect([...String(judge).matchAll(/verdict\)?\(.*?"([a-z-]+)"/gs)].map(([, kind]) => kind)).toEqual(documented);
   expect(new Set(allFacts.get(judge).map((facts) => kindOf(judge, facts)))).toEqual(new Set(documented));
 });
 

@@ -142,5 +142,5 @@ test("the function has the rows of the table in docs/internals", () => {
     [...readFileSync(new URL(path, import.meta.url), "utf8").matchAll(row)].map((match) => match.slice(1));
   const documented = rowsIn("../../../../docs/internals/automatic-membership.md", /^\| (\d+) \| (.+?) \|/gm);
   expect(documented.length).toBeGreaterThan(0);
-  expect(rowsIn("identity.ts", /^ {2}\/\/ (\d+)\. (.+)$/gm)).toEqual(documented);
+  expect(rowsIn("identity.ts", /\/\/ (\d+)\. (.+)$/gm)).toEqual(documented);
 });
