@@ -296,7 +296,7 @@ replica: false
 leader-priority: 0
 
 # Let a follower take the lead from a leader that sends heartbeats, but keeps the other voters waiting or cannot reach one of them. Give all voters the same value.
-leader-takeover: false
+leader-takeover: true
 
 # Serve the console, a web page for managing the cluster, at /console/ of the client URLs. It needs the JSON gateway.
 enable-console: true

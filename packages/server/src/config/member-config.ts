@@ -34,7 +34,7 @@ export interface MemberConfig {
   readonly followerPacing?: boolean;
   /** The default is 0. */
   readonly leaderPriority?: number;
-  /** The default is false. */
+  /** The default is true. */
   readonly leaderTakeover?: boolean;
   readonly strictReconfigCheck: boolean;
   readonly maxLearners: number;

@@ -103,7 +103,7 @@ export function makeLeaseLoop(
 export function makePreferredLeader({ parts, consensus }: Wiring, quarantine: Quarantine): PreferredLeader {
   const { memberId, clock, logger, membership, raft, transport, defragmentation, metrics: counts, settings } = parts;
   const shared = { memberId, clock, logger, membership, raft, counts, electionTimeoutMs: consensus.electionTimeoutMs };
-  const takesOver = settings.leaderTakeover === true && transport !== undefined;
+  const takesOver = settings.leaderTakeover !== false && transport !== undefined;
   return new PreferredLeader({
     ...shared,
     priority: settings.leaderPriority ?? 0,
