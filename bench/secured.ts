@@ -18,19 +18,19 @@ export class Security {
   readonly #user: CertificateFiles;
   readonly #root: CertificateFiles;
 
-  /** Makes the certificates, and removes them afterwards. Needs OpenSSL 3. */
-  static async use<T>(parent: string, work: (security: Security) => Promise<T>): Promise<T> {
+  /** Makes the certificates, and removes them afterwards. `hosts` are the members' addresses. Needs OpenSSL 3. */
+  static async use<T>(parent: string, work: (security: Security) => Promise<T>, hosts?: readonly string[]): Promise<T> {
     const directory = mkdtempSync(resolve(parent, "certificates-"));
     try {
-      return await work(new Security(new OpensslAuthority(directory, "rsa")));
+      return await work(new Security(new OpensslAuthority(directory, "rsa"), hosts));
     } finally {
       rmSync(directory, { recursive: true, force: true });
     }
   }
 
-  private constructor(authority: OpensslAuthority) {
+  private constructor(authority: OpensslAuthority, hosts: readonly string[] | undefined) {
     this.#ca = authority.certificate;
-    this.#member = authority.sign("member");
+    this.#member = authority.sign("member", hosts);
     this.#user = authority.sign(user);
     this.#root = authority.sign("root");
   }
@@ -43,17 +43,23 @@ export class Security {
     ];
   }
 
+  /** For the SDK. */
+  tlsOf(who: "user" | "root"): { readonly caFile: string; readonly certFile: string; readonly keyFile: string } {
+    const { certificate, key } = who === "root" ? this.#root : this.#user;
+    return { caFile: this.#ca, certFile: certificate, keyFile: key };
+  }
+
   /** The user may read and write the keys with the prefix. */
   async startMember(server: MemberOptions, prefix: string): Promise<Member> {
-    return this.#enableAuthentication(await Member.start(this.#withTls(server)), prefix);
+    return this.enableAuthentication(await Member.start(this.withTls(server)), prefix);
   }
 
   /** As `startMember`. The JSON gateway refuses certificates once authentication is on, so the trio's status is not available. */
   async startTrio(server: MemberOptions, prefix: string): Promise<Trio> {
-    return this.#enableAuthentication(await Trio.start(this.#withTls(server)), prefix);
+    return this.enableAuthentication(await Trio.start(this.withTls(server)), prefix);
   }
 
-  #withTls(server: MemberOptions): TrioOptions {
+  withTls(server: MemberOptions): TrioOptions {
     const { certificate, key } = this.#member;
     const flags = [
       ...["--client-cert-auth", `--trusted-ca-file=${this.#ca}`],
@@ -63,7 +69,7 @@ export class Security {
     return { ...server, tls: this.#member, peerScheme: "https", flags: [...flags, ...(server.flags ?? [])] };
   }
 
-  async #enableAuthentication<T extends Member | Trio>(server: T, prefix: string): Promise<T> {
+  async enableAuthentication<T extends Member | Trio>(server: T, prefix: string): Promise<T> {
     const tls = { caFile: this.#ca, certFile: this.#member.certificate, keyFile: this.#member.key };
     const client = new EtcdClient({ endpoints: [`https://${server.host}:${server.port}`], tls });
     try {
