@@ -36,7 +36,8 @@ interface Pair {
 const overdueAfter: Readonly<Record<Work, number>> = { read: 2, proposal: 2, log: 2, expiry: 2, database: 4 };
 /** A member differs from the others if its figure is this many times theirs. */
 const factor = 3;
-const pausedShareMax = 0.4;
+/** A member that is stopped half of the time may be stopped for only 0.9 s of a watch of 2.4. */
+const pausedShareMax = 0.35;
 const lastingShare = 0.9;
 /** The time that a member has for the large requests to one peer. */
 const largeTestSeconds = 1.7;

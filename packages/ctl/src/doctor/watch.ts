@@ -114,22 +114,24 @@ async function watchMember(session: Session, metrics: string): Promise<ProgressV
   let own: ProgressView | undefined;
   let lacksPath = false;
   let fastestMs = endMs;
+  let firstMs: number | undefined;
   let missedMs = 0;
   await repeat(session, pollMs, async () => {
     const askedMs = session.now();
     const response = await session.get(own === undefined ? `${progressPath}?fresh` : progressPath);
     const tookMs = session.now() - askedMs;
     if (response !== undefined) fastestMs = Math.min(fastestMs, tookMs);
+    firstMs ??= tookMs;
     missedMs = response === undefined ? tookMs - fastestMs : 0;
     own = jsonIn<ProgressView>(response) ?? own;
     lacksPath = response?.status === 404;
     return !lacksPath;
   });
   if (lacksPath) return watchFromOutside(session, metrics);
-  return own && withPause(own, missedMs);
+  return own && withPause(own, (firstMs ?? fastestMs) - fastestMs + Math.max(0, missedMs));
 }
 
-/** A member that is stopped at the end of the watch cannot report that. */
+/** A member cannot report that it was stopped before its first response, or is stopped at the end of the watch. */
 function withPause(own: ProgressView, ms: number): ProgressView {
   if (ms < pauseMsMin) return own;
   return {

@@ -1,4 +1,4 @@
-import { findingsIn } from "@etcd-ts/api/internal";
+import { findingsIn, ProgressLog } from "@etcd-ts/api/internal";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { getResponse } from "../../member-http.js";
 import { diagnosisText } from "../output.js";
@@ -17,12 +17,13 @@ async function watched(behaviour) {
   let beganMs = performance.now();
   getResponse.mockImplementation(async ({ hostname, pathname }, { timeoutMs }) => {
     const usual = { ms: 5, status: pathname === "/debug/progress" ? 404 : 200, pending: 0, applied: 9, revision: 5 };
-    const { ms, status, pending, applied, revision } = {
+    const { ms, status, pending, applied, revision, text } = {
       ...usual,
       ...behaviour(hostname.slice(1), pathname, performance.now() - beganMs),
     };
     await new Promise((resolve) => setTimeout(resolve, Math.min(ms, timeoutMs)));
     if (ms > timeoutMs) throw new Error("timed out");
+    if (text !== undefined) return { status: 200, text };
     const proposals = Object.entries({ pending, applied_total: applied, committed_total: applied });
     const lines = proposals.map(([name, value]) => `etcd_server_proposals_${name} ${value}`);
     return { status, text: [...lines, `etcd_debugging_mvcc_current_revision ${revision}`].join("\n") };
@@ -60,6 +61,37 @@ test.each([
 ])("a cluster of Go etcd that %s", async (_, behaviour, expected) => {
   const findings = findingsIn(await watched(behaviour), undefined);
   expect(findings.map(({ kind, member, ahead }) => `${kind} ${(member ?? ahead).name}`)).toEqual(expected);
+});
+
+/** Members that report on themselves. The third is stopped for 1.5 s of every 3, from `phaseMs` before the watch. */
+function stoppedFrom(phaseMs) {
+  const began = {};
+  return (id, path, nowMs) => {
+    if (path !== "/debug/progress") return {};
+    const isStopped = (ms) => id === "3" && (ms + phaseMs) % 3000 < 1500;
+    let atMs = nowMs + 5;
+    while (isStopped(atMs)) atMs++;
+    began[id] ??= atMs;
+    let pausedMs = 0;
+    for (let ms = began[id]; ms < atMs; ms++) pausedMs += Number(isStopped(ms));
+    const view = { ...new ProgressLog(began[id]).view(atMs), hasRead: true, pauses: id === "3" ? 2 : 0 };
+    return { ms: atMs - nowMs, text: JSON.stringify({ ...view, pausedSeconds: pausedMs / 1000 }) };
+  };
+}
+
+test("a member that is stopped half of the time is named, whenever the watch begins", async () => {
+  const missed = [];
+  for (let phaseMs = 0; phaseMs < 3000; phaseMs += 50) {
+    const [finding] = findingsIn(await watched(stoppedFrom(phaseMs)), undefined);
+    if (finding?.kind !== "paused" || finding.member.name !== "m3") missed.push(phaseMs);
+  }
+  expect(missed).toEqual([]);
+});
+
+test("a distant member is not taken for a stopped one", async () => {
+  const healthy = stoppedFrom(0);
+  const behaviour = (id, path, ms) => ({ ...healthy("1", path, ms), ...(id === "2" && { ms: 1200 }) });
+  expect(findingsIn(await watched(behaviour), undefined)).toEqual([]);
 });
 
 test.each([
