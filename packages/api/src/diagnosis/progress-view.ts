@@ -27,7 +27,7 @@ export interface ProgressView {
   readonly pausedSeconds: number;
   /** How many such pauses there were. A member also counts those of the seconds before the watch. */
   readonly pauses: number;
-  /** As `pausedSeconds`, with the short delays of a busy process too. */
+  /** As `pausedSeconds`, with the short delays of a busy process, and without a last response that doctor has missed. */
   readonly lateSeconds: number;
   /** Oldest first. */
   readonly positions: readonly Position[];

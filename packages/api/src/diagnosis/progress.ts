@@ -61,7 +61,8 @@ export function progressFindings(state: ClusterState): readonly ProgressFinding[
   if (leader === undefined) return [];
   const all = watchedIn(state);
   const own = all.flatMap((one) => overdueFinding(one, all, ["log", "database"]) ?? pausedFinding(one, all) ?? []);
-  const causes = [...own, ...linkFindings(state)];
+  const paused = own.flatMap(({ kind, member }) => (kind === "paused" ? member : []));
+  const causes = [...own, ...linkFindings(state, paused)];
   const voters = state.members.filter(({ isLearner }) => !isLearner);
   const waiting = all.filter((one) => !one.member.isLearner && (isOverdue(one, "read") || isOverdue(one, "proposal")));
   if (waiting.length > voters.length / 2) {
@@ -91,7 +92,7 @@ function pausedFinding(one: Watched, all: readonly Watched[]): ProgressFinding |
     seconds / Math.max(watchedSeconds, watchedSecondsMin);
   const share = shareOf(one.progress.pausedSeconds, one.progress);
   // On busy machines it is chance whose delays are long enough to count as pauses.
-  const usual = usualOf(one, all, (other) => shareOf(other.lateSeconds, other));
+  const usual = usualOf(one, all, (other) => shareOf(Math.max(other.lateSeconds, other.pausedSeconds), other));
   const differs = usual !== undefined && share >= pausedShareMax && share >= factor * usual;
   // Any process pauses once in a while, for example for one slow sync.
   const isLasting = one.progress.pauses > 1 || share >= lastingShare;
@@ -104,8 +105,9 @@ function usualOf(one: Watched, all: readonly Watched[], figure: (view: ProgressV
   return others.sort((a, b) => a - b)[Math.floor(others.length / 2)];
 }
 
-function linkFindings(state: ClusterState): readonly ProgressFinding[] {
-  const pairs = pairsIn(state);
+/** The pauses of a member explain the delays on its links. */
+function linkFindings(state: ClusterState, paused: readonly ReportedMember[]): readonly ProgressFinding[] {
+  const pairs = pairsIn(state).filter(({ ends }) => !ends.some((end) => paused.includes(end)));
   const best = Math.min(...pairs.filter(({ large }) => large === "quick").map(({ seconds }) => seconds));
   let bad = pairs.filter(({ large, seconds }) => large === "lost" || (large === "slow" && seconds >= factor * best));
   const findings: ProgressFinding[] = [];

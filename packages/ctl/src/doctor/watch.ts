@@ -128,17 +128,19 @@ async function watchMember(session: Session, metrics: string): Promise<ProgressV
     return !lacksPath;
   });
   if (lacksPath) return watchFromOutside(session, metrics);
-  return own && withPause(own, (firstMs ?? fastestMs) - fastestMs + Math.max(0, missedMs));
+  return own && withPause(own, { beforeMs: (firstMs ?? fastestMs) - fastestMs, afterMs: Math.max(0, missedMs) });
 }
 
 /** A member cannot report that it was stopped before its first response, or is stopped at the end of the watch. */
-function withPause(own: ProgressView, ms: number): ProgressView {
+function withPause(own: ProgressView, { beforeMs, afterMs }: { beforeMs: number; afterMs: number }): ProgressView {
+  const ms = beforeMs + afterMs;
   if (ms < pauseMsMin) return own;
   return {
     ...own,
     watchedSeconds: own.watchedSeconds + ms / 1000,
     pausedSeconds: own.pausedSeconds + ms / 1000,
-    lateSeconds: own.lateSeconds + ms / 1000,
+    // The test of a slow link fills it, and so delays the last response. That must not excuse the link.
+    lateSeconds: own.lateSeconds + beforeMs / 1000,
     pauses: own.pauses + 1,
   };
 }

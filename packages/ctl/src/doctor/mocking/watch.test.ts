@@ -95,6 +95,28 @@ test("a distant member is not taken for a stopped one", async () => {
 });
 
 test.each([
+  ["a slow link", { late: ["3"], pauses: 0 }, ["slowLink m3"]],
+  ["a member that has paused before", { late: ["3"], pauses: 1 }, ["paused m3"]],
+  ["a busy doctor", { late: ids, pauses: 1 }, ["slowLink m3"]],
+])("the peers of a member see delays, and doctor misses last responses because of %s", async (_, given, expected) => {
+  const behaviour = (id, _path, ms) => {
+    const links = ids.map((peer) => ({
+      id: peer,
+      large: "quick",
+      largeSeconds: 0.01,
+      delayedSeconds: peer === "3" ? 1.3 : 0,
+    }));
+    const view = { ...new ProgressLog(0).view(ms), pauses: given.pauses, links: id === "3" ? undefined : links };
+    return { ms: given.late.includes(id) && ms > 1000 ? 7000 : 5, text: JSON.stringify(view) };
+  };
+  const findings = findingsIn(
+    await watched((id, path, ms) => /progress/.test(path) && behaviour(id, path, ms)),
+    undefined,
+  );
+  expect(findings.map(({ kind, member }) => `${kind} ${member.name}`)).toEqual(expected);
+});
+
+test.each([
   [200, "The cluster is healthy. Not checked: stalls, links."],
   [404, "No problem was found, but the cluster was not seen to work. Not checked: progress, stalls, links."],
 ])("the verdict when the check of reads has status %i", async (status, verdict) => {
