@@ -1,5 +1,7 @@
 /** The faults of one member, and the conditions that slow all members alike. */
 
+import { setTimeout as delay } from "node:timers/promises";
+import { op } from "@etcd-ts/client";
 import type { Member } from "../../harness/member.js";
 import { clientPort, type Site } from "./site.js";
 
@@ -34,6 +36,21 @@ function stops(id: string, name: string, forMs: number, periodMs: number): Fault
   return { id, name, begin };
 }
 
+/** A member of etcd-ts serves on until 10,000 changes wait for the disk, which would take minutes under the usual load. */
+function hangDataDisk(site: Site, member: Member, other: Member): void {
+  site.delaySyncs(member, "data", foreverMs);
+  const client = site.connect("root", [other]);
+  const success = Array.from({ length: 100 }, (_, index) => op.put(`burst/${index}`, ""));
+  const burst = async (): Promise<void> => {
+    // By then a commit of the database has begun.
+    await delay(300);
+    for (let i = 0; i < 110; i++) await client.kv.txn({ success });
+  };
+  void burst()
+    .catch((error: unknown) => console.error(`  The burst of writes ended early: ${error}`))
+    .finally(() => client.close());
+}
+
 const from = (address: string): string => `ip saddr ${address}`;
 const to = (address: string): string => `ip daddr ${address}`;
 const large = "ip length > 1450";
@@ -42,7 +59,7 @@ export const faults: readonly Fault[] = [
   syncs("wal-300", "WAL syncs take 300 ms", "wal", 300),
   syncs("wal-800", "WAL syncs take 800 ms", "wal", 800),
   syncs("wal-hangs", "WAL hangs", "wal", foreverMs),
-  syncs("data-hangs", "Data disk hangs", "data", foreverMs),
+  { id: "data-hangs", name: "Data disk hangs", delaysSyncs: true, begin: hangDataDisk },
   drops("large-out", "Large packets lost, outgoing", (own) => [`${from(own)} ${large}`]),
   drops("large-in", "Large packets lost, incoming", (own) => [`${to(own)} ${large}`]),
   drops("loss", "20 % of packets lost", (own) => [from(own), to(own)].map((way) => `${way} numgen random mod 5 0`)),

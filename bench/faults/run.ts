@@ -26,7 +26,7 @@ export interface Result extends Observed {
   readonly addedTerms: number;
   readonly leaderChanges: number;
   readonly failedSdkCalls?: number;
-  readonly doctor?: "names it" | "misses it" | "healthy" | "fails";
+  readonly doctor?: "names it" | "misses it" | "no finding" | "fails";
 }
 
 /** Doctor starts so long before the end. The fault lasts until it has finished. */
@@ -110,7 +110,7 @@ class Leaders {
     for (const client of this.#clients) {
       client.maintenance.status().then(
         // A member may report a new leader before its term, so the first leader of a term counts.
-({ raftTerm, leader }) => this.#byTerm.set(raftTerm, this.#byTerm.get(raftTerm) || leader),
+        ({ raftTerm, leader }) => this.#byTerm.set(raftTerm, this.#byTerm.get(raftTerm) || leader),
         // Another member or a later request tells the same.
         () => {},
       );
@@ -140,7 +140,10 @@ async function askDoctor(site: Site, faulty: Member, { security }: RunOptions): 
   }
   const { checks } = JSON.parse(output) as Diagnosis;
   const findings = checks.filter(({ severity }) => severity === "warning" || severity === "critical");
-  for (const { check, severity, message } of findings) console.error(`  doctor: [${severity}] ${check}: ${message}`);
-  if (findings.length === 0) return "healthy";
-  return findings.some(({ message }) => message.includes(faulty.name)) ? "names it" : "misses it";
+  for (const { check, severity, message } of checks)
+    if (severity !== "ok" && check !== "backup") console.error(`  doctor: [${severity}] ${check}: ${message}`);
+  if (findings.length === 0) return "no finding";
+  return findings.some(({ message }) => message.includes(faulty.name) || message.includes(faulty.endpoint))
+    ? "names it"
+    : "misses it";
 }
