@@ -32,10 +32,10 @@ export function renderRow(row: Row): string {
   ]);
 }
 
-/** Only clusters with members of this build are judged. */
+/** Only clusters whose followers run this build are judged. */
 export function missedPromises(rows: readonly Row[], seconds: number): readonly string[] {
   return rows
-    .filter(({ servers }) => servers.includes("ours"))
+    .filter(({ servers }) => servers === "ours" || servers.endsWith("+ours+ours"))
     .flatMap((row) => {
       const previous = rows.find(({ fault, servers }) => fault === row.fault && servers === "previous");
       const promises = row.faulty === undefined ? whenSlowAlike(row, previous, seconds) : withFaultyMember(row);
