@@ -269,7 +269,8 @@ export class Takeover {
   /** Whether this member sends much faster than the leader does. Otherwise the load would saturate its link as well. */
   async #hasBandwidth(supporters: readonly Fellow[]): Promise<boolean> {
     const { clock, electionTimeoutMs } = this.#ports;
-    const { bytesPerMs } = this.#window;
+    // A leader sends each entry to all other voters, so the supporters also get the share of the rest.
+    const bytesPerMs = (this.#window.bytesPerMs * this.#otherVoterIds().length) / supporters.length;
     const bytes = Math.min(Math.round(bytesPerMs * electionTimeoutMs), trialBytesMax);
     if (bytes <= probeBytes) return true;
     const startedAtMs = clock.now();
