@@ -112,5 +112,5 @@ export const slowAlike: readonly Fault[] = [
     name: "All links have 2 Mbit/s",
     begin: onAll((site, member) => site.limitBandwidth(member, "2mbit")),
   },
-  { id: "all-cpu", name: "All share a CPU with 20 busy processes", begin: (site) => site.shareCpu(20) },
+  { id: "all-cpu", name: "All share a CPU with 8 busy processes", begin: (site) => site.shareCpu(8) },
 ];
