@@ -246,7 +246,7 @@ async function worldOf(given: MemberConfig, env: GivenEnv): Promise<Surroundings
 
 /** Source: etcd server/etcdserver/bootstrap.go maybeDefragBackend. */
 async function defragmentAtStart(member: Member, { bootstrapDefragThresholdBytes }: MemberConfig): Promise<void> {
-  // The migration of format 1 defragments, after the data was compared with the peers'.
+  // The migration of data format 1 defragments, after the data was compared with the peers'.
   if (bootstrapDefragThresholdBytes === 0 || member.quarantine.finding !== undefined || member.database.format === 1)
     return;
   const size = member.backend.sizeBytes();

@@ -1,6 +1,6 @@
 /**
- * Moves a member from data format 1 to format 2. That is an online defragmentation: the copy is built beside the live
- * database, read back, compared with it, and only then named in CURRENT. A member that cannot migrate serves from format 1.
+ * Moves a member from data format 1 to data format 2. That is an online defragmentation: the copy is built beside the live
+ * database, read back, compared with it, and only then named in CURRENT. A member that cannot migrate serves from data format 1.
  */
 
 import type { Logger } from "../env.js";

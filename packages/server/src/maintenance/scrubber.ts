@@ -1,8 +1,8 @@
 /**
  * Reads all rows of the database in the background, so that damage in rows that are never read is found while the other
  * members still have good copies. The database checks what is read and reports damage itself.
- *  A step checks a small chunk of the live database, so no read transaction stays open. Format 2 does that off the
- *  event loop; format 1 is scanned here. A start does not read the values, so the first pass begins soon after it.
+ *  A step checks a small chunk of the live database, so no read transaction stays open. Data format 2 does that off the
+ *  event loop; data format 1 is scanned here. A start does not read the values, so the first pass begins soon after it.
  */
 
 import { compareBytes, emptyBytes } from "@etcd-ts/api";

@@ -13,7 +13,7 @@ import type { Generation } from "./generation.js";
 const rewrittenBytesMax = 64 << 10;
 /** What a deleted record counts towards the bytes of a commit. */
 const deletionBytes = rewrittenBytesMax / 32;
-/** In format 1 each deletion can change a page. */
+/** In data format 1 each deletion can change a page. */
 const pageBytes = 4096;
 const firstLimit = 200;
 /**
@@ -95,7 +95,7 @@ interface DatabaseSpace {
 }
 
 /**
- * How many more records the generation may delete, as far as the disk goes. In format 2 a compaction may still keep up with
+ * How many more records the generation may delete, as far as the disk goes. In data format 2 a compaction may still keep up with
  * the writers, whose old rows would otherwise fill the disk: the commit then rewrites only the blocks that fit.
  */
 export function deletionsThatFit(
