@@ -5,7 +5,7 @@ import { Takeover } from "./takeover.js";
  * Member 2 and its fellow 3 wait for the leader 1, which sends each of them 100 bytes per millisecond. Returns whether member 2
  * takes over if its own link carries `bytesPerMs`.
  */
-async function takesOver(bytesPerMs) {
+async function takesOver(bytesPerMs, sent = []) {
   let nowMs = 0;
   let hasBegun = false;
   const latest = { idleMs: 100, waitMs: 1500, delayMs: 0, silenceMs: 0, receivedBytes: 10_000 };
@@ -28,7 +28,10 @@ async function takesOver(bytesPerMs) {
       isUnfit: () => false,
       announce() {},
       async probe(id, { paddedBytes }) {
-        if (paddedBytes > 2048) nowMs += paddedBytes / bytesPerMs;
+        if (paddedBytes > 2048) {
+          sent.push(paddedBytes);
+          nowMs += paddedBytes / bytesPerMs;
+        }
         return id === 1n ? "no report" : report;
       },
     },
@@ -44,4 +47,10 @@ async function takesOver(bytesPerMs) {
 test("a follower takes over only if its link carries four times what the leader sends to all followers", async () => {
   expect(await takesOver(700)).toBe(false);
   expect(await takesOver(900)).toBe(true);
+});
+
+test("a link like the leader's is tested with a third of the bytes", async () => {
+  const sent = [];
+  expect(await takesOver(200, sent)).toBe(false);
+  expect(new Set(sent)).toEqual(new Set([66_667]));
 });

@@ -273,10 +273,15 @@ export class Takeover {
     const bytesPerMs = (this.#window.bytesPerMs * this.#otherVoterIds().length) / supporters.length;
     const bytes = Math.min(Math.round(bytesPerMs * electionTimeoutMs), trialBytesMax);
     if (bytes <= probeBytes) return true;
-    const startedAtMs = clock.now();
-    const results = await Promise.all(supporters.map(({ id }) => this.#send(id, bytes)));
     const roundTripMs = Math.max(...supporters.map(({ roundTrips }) => Math.min(...roundTrips.map(({ ms }) => ms))));
-    return !results.includes("failed") && advantage * (clock.now() - startedAtMs - roundTripMs) < bytes / bytesPerMs;
+    let dueMs = clock.now() + bytes / bytesPerMs / advantage;
+    // A link like the leader's fails with the first part, and is spared the rest.
+    for (const part of [1 / 3, 2 / 3]) {
+      const results = await Promise.all(supporters.map(({ id }) => this.#send(id, Math.round(part * bytes))));
+      dueMs += roundTripMs;
+      if (results.includes("failed") || clock.now() >= dueMs) return false;
+    }
+    return true;
   }
 
   #replace(): void {

@@ -17,6 +17,8 @@ import { abandonedTtl, SteadyClient, type TimedCall } from "./steady-client.js";
 const recoveryTimeouts = 5;
 /** From then on no call takes longer than an election timeout, and nine in ten take less than this. */
 const promptMs = 100;
+/** A leader that keeps its followers waiting for a smaller share of the time may stay. */
+const flappingShareMax = 0.4;
 /** The takeovers that a slow cluster may have in ten minutes. Each takes a second term if its candidate's log is too short. */
 const takeoversMax = 2;
 /** After the safety phase, silent connections have to be noticed, and a handover may have begun a pause. */
@@ -72,7 +74,12 @@ export async function runLastingFault(
     if (strikesFollower && lasting !== "cut-link" && changes > 0) return `${changes} new terms because of a follower`;
     const loser = judged.find(({ keptLease }) => !auditor.model.hasLease(keptLease));
     if (loser !== undefined) return `a client of ${loser.node.name} has lost its lease`;
-    const unserved = judged.map((client) => unservedText(client, dueAt, electionMs)).find((text) => text !== undefined);
+    // A link may work for seconds between short outages, so its first long outage can come at any time.
+    const limits =
+      lasting === "flapping-link"
+        ? { callMs: recoveryTimeouts * electionMs, slowShare: flappingShareMax }
+        : { callMs: electionMs, slowShare: 0.1 };
+    const unserved = judged.map((client) => unservedText(client, dueAt, limits)).find((text) => text !== undefined);
     const isExpiryDue = endsAt - dueAt > abandonedTtl * 1000 + 2 * electionMs;
     return (
       unserved ?? (isExpiryDue && abandoned.some((id) => auditor.model.hasLease(id)) ? "no lease expires" : undefined)
@@ -101,11 +108,18 @@ function longestPauseMs(calls: readonly TimedCall[], from: number, to: number): 
   return times.reduce((longest, time, i) => Math.max(longest, time - (times[i - 1] ?? time)), 0);
 }
 
-function unservedText({ node, calls }: SteadyClient, dueAt: number, limitMs: number): string | undefined {
+interface CallLimits {
+  readonly callMs: number;
+  readonly slowShare: number;
+}
+
+function unservedText({ node, calls }: SteadyClient, dueAt: number, limits: CallLimits): string | undefined {
   const due = calls.filter(({ startedAt }) => startedAt >= dueAt);
-  const failed = due.find(({ startedAt, endedAt }) => endedAt - startedAt > limitMs);
+  const failed = due.find(({ startedAt, endedAt }) => endedAt - startedAt > limits.callMs);
   if (failed !== undefined)
     return `a ${failed.kind} at ${node.name} at ${Math.round(failed.startedAt)} ms is not served`;
   const slowCount = due.filter(({ startedAt, endedAt }) => endedAt - startedAt > promptMs).length;
-  return slowCount > due.length / 10 ? `${slowCount} of ${due.length} calls at ${node.name} are slow` : undefined;
+  return slowCount > limits.slowShare * due.length
+    ? `${slowCount} of ${due.length} calls at ${node.name} are slow`
+    : undefined;
 }
