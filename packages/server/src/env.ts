@@ -227,6 +227,8 @@ export interface PostRequest {
    * a new connection, and the first response counts.
    */
   readonly repeatAfterMs?: number | undefined;
+  /** @internal Called with true when it begins to wait for a connection, and with false before any of it is sent. */
+  readonly onQueued?: ((isQueued: boolean) => void) | undefined;
   /** Called for each interim response that the peer sends before its final one; see `ServedRequest.showLife`. */
   readonly onSign?: () => void;
   /** The response's body may not be longer than this. */

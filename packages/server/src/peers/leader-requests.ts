@@ -24,7 +24,7 @@ export interface LeaderLookup {
   onLeaderChange?(listener: () => void): (() => void) | undefined;
 }
 
-export interface LeaderRequest<Result> extends Pick<PostRequest, "headers" | "repeatAfterMs"> {
+export interface LeaderRequest<Result> extends Pick<PostRequest, "headers" | "repeatAfterMs" | "onQueued"> {
   readonly path: string;
   /** Called for each attempt. */
   body(): Uint8Array;
@@ -44,7 +44,7 @@ export async function askLeader<Result>(
   judge: (response: PostResponse) => Verdict<Result>,
 ): Promise<Result> {
   const { clock, network } = lookup;
-  const { repeatAfterMs } = request;
+  const { repeatAfterMs, onQueued } = request;
   const deadline = request.deadlineMs ?? clock.now() + lookup.requestTimeoutMs;
   for (;;) {
     const urls = lookup.leaderUrls();
@@ -62,6 +62,7 @@ export async function askLeader<Result>(
           body: request.body(),
           timeoutMs,
           repeatAfterMs,
+          onQueued,
           // The kernel repeats a lost attempt to connect ever more rarely.
           ...(repeatAfterMs !== undefined && { connectTimeoutMs: repeatAfterMs }),
           responseBytesMax,

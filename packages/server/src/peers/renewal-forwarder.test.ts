@@ -150,3 +150,26 @@ test.each([0, 7])("a batch of %d bytes is refused", async (size) => {
   setup().routes.handle(request);
   expect((await request.response).status).toBe(400);
 });
+
+test("renewals of one lease share a single request only until it is sent", async () => {
+  const posts = [];
+  const post = ({ onQueued }) =>
+    new Promise((resolve) => {
+      onQueued(true);
+      posts.push({ send: () => onQueued(false), respond: () => resolve({ status: 404 }) });
+    });
+  const forwarder = new RenewalForwarder({
+    ...{ clock: new FakeClock(), network: { post }, requestTimeoutMs: 7000, repeatAfterMs: 2000 },
+    ...{ leaderUrls: () => ["http://leader"], leaderHeaders: () => ({}), leaderTakesBatches: () => false },
+  });
+  const ended = [];
+  const renew = (name, id) => forwarder.renew(id, () => ended.push(name));
+  renew("first", 1n);
+  renew("other lease", 2n);
+  renew("second", 1n);
+  posts[0].send();
+  renew("after the sending", 1n);
+  posts[0].respond();
+  await settle();
+  expect([posts.length, ended]).toEqual([3, ["first", "second"]]);
+});

@@ -39,6 +39,8 @@ export class RenewalForwarder {
   #timer: Timer | undefined;
   /** The last batch that was sent, until its first response. */
   #inFlight: readonly Renewal[] | undefined;
+  /** The callers of the single requests that wait for a connection. A client that renews again thus adds nothing to a backlog. */
+  readonly #queued = new Map<bigint, Renewal["done"][]>();
 
   constructor(lookup: LeaseLookup) {
     this.#lookup = lookup;
@@ -110,13 +112,29 @@ export class RenewalForwarder {
   }
 
   #sendSingle({ id, done }: Renewal, deadlineMs: number): void {
-    const body = (): Uint8Array => messageBytes(lease.leaseKeepAlive.request, { id });
-    const request = { path: "/leases", headers: protobuf, body, deadlineMs, repeatAfterMs: this.#lookup.repeatAfterMs };
+    const queued = this.#queued.get(id);
+    if (queued !== undefined) return void queued.push(done);
+    const callers = [done];
+    const onQueued = (isQueued: boolean): void => {
+      if (isQueued) this.#queued.set(id, callers);
+      else if (this.#queued.get(id) === callers) this.#queued.delete(id);
+    };
+    const body = (): Uint8Array => {
+      // The attempt before may still wait for a connection to a former leader.
+      onQueued(false);
+      return messageBytes(lease.leaseKeepAlive.request, { id });
+    };
+    const end = (result: RenewOutcome): void => {
+      onQueued(false);
+      for (const caller of callers) caller(result);
+    };
+    const { repeatAfterMs } = this.#lookup;
+    const request = { path: "/leases", headers: protobuf, body, deadlineMs, repeatAfterMs, onQueued };
     askLeader<RenewOutcome>(this.#lookup, request, (response) => {
       if (response.status === 404) return { refusal: "leaseNotFound" };
       if (response.status !== 200) return undefined;
       const decoded = decodeLeaseKeepAliveResponse(response.body);
       return decoded.id === id ? { ttl: decoded.ttl } : undefined;
-    }).then(done, (refusal: Refusal) => done({ refusal }));
+    }).then(end, (refusal: Refusal) => end({ refusal }));
   }
 }

@@ -90,6 +90,16 @@ test("a distant peer gets more, also one that was near a moment ago", async () =
   expect(seen.handshakesMax).toBe(poolLimits.handshakes);
 });
 
+test("a member whose event loop is busy spends few handshakes on each response, and still gets what it needs", async () => {
+  const { clock, connections, request } = setup({ roundTripMs: 50 });
+  clock.idleMs = () => 0;
+  const results = request(1000);
+  await clock.advance(500);
+  expect(connections.length).toBeLessThan(12);
+  await clock.advance(3000);
+  expect(succeeded(results)).toBe(1000);
+});
+
 test("a request does not wait for the slow requests of another group", async () => {
   const { peer, clock, request } = setup({ delayMs: 1500 });
   request(100);

@@ -28,7 +28,18 @@ export const poolLimits = {
    * round trip may have grown. That can double the connections of a busy member, so a larger group waits longer.
    */
   backlogMsPerConnection: 150,
+  /**
+   * If the event loop was idle for less than this part of a response's time, handshakes delay the requests. The pool then grows
+   * only by one connection for each `busyResponses` responses.
+   */
+  idleShareMin: 0.25,
+  busyResponses: 16,
 } as const;
+
+export interface PoolClock extends Pick<Clock, "now" | "setTimer"> {
+  /** How long the event loop has waited for events so far. Without it, the loop counts as idle. */
+  idleMs?(): number;
+}
 
 export interface Connection {
   /** Settles when the handshake has ended. */
@@ -39,7 +50,8 @@ export interface Connection {
   close(): void;
 }
 
-export interface PoolRequest<C, Result> extends Pick<PostRequest, "timeoutMs" | "signal" | "repeatAfterMs"> {
+export interface PoolRequest<C, Result>
+  extends Pick<PostRequest, "timeoutMs" | "signal" | "repeatAfterMs" | "onQueued"> {
   /** Each group has its own connections, so that slow requests of one group delay no other. */
   readonly group: string;
   connect(): C;
@@ -70,10 +82,10 @@ interface Link<C, Result> {
 }
 
 export class ConnectionPool<C extends Connection, Result> {
-  readonly #clock: Clock;
+  readonly #clock: PoolClock;
   readonly #groups = new Map<string, Group<C, Result>>();
 
-  constructor(clock: Clock) {
+  constructor(clock: PoolClock) {
     this.#clock = clock;
   }
 
@@ -111,7 +123,7 @@ export class ConnectionPool<C extends Connection, Result> {
 }
 
 class Group<C extends Connection, Result> {
-  readonly #clock: Clock;
+  readonly #clock: PoolClock;
   readonly #grow: () => void;
   readonly #links = new Set<Link<C, Result>>();
   readonly #connecting = new Set<C>();
@@ -131,7 +143,7 @@ class Group<C extends Connection, Result> {
   /** When no request waited, or the fastest response was forgotten, whichever was later. */
   #backlogSinceMs = 0;
 
-  constructor(clock: Clock, grow: () => void) {
+  constructor(clock: PoolClock, grow: () => void) {
     this.#clock = clock;
     this.#grow = grow;
   }
@@ -150,7 +162,7 @@ class Group<C extends Connection, Result> {
     // A few repeats can follow each other on the connection that has just worked.
     const repeats = this.#repeats.size - (this.#count > 0 ? poolLimits.initialConnections : 0);
     if (this.#waiting.size + Math.max(0, repeats) <= this.#connecting.size) return false;
-    return this.#count < (this.#credit > 0 ? poolLimits.connections : poolLimits.initialConnections);
+    return this.#count < (this.#credit >= 1 ? poolLimits.connections : poolLimits.initialConnections);
   }
 
   get #needsTrial(): boolean {
@@ -190,6 +202,7 @@ class Group<C extends Connection, Result> {
       };
       if (this.#waiting.size === 0) this.#backlogSinceMs = this.#clock.now();
       this.#waiting.add(job);
+      request.onQueued?.(true);
       this.#dispatch();
     });
   }
@@ -266,6 +279,7 @@ class Group<C extends Connection, Result> {
 
   #send(link: Link<C, Result>, job: Job<C, Result>): void {
     const sentAtMs = this.#clock.now();
+    const idleMs = this.#idleMs();
     link.unusedTimer?.cancel();
     this.#unqueue(job);
     if (job.links.size > 0) job.isRepeated = true;
@@ -284,7 +298,7 @@ class Group<C extends Connection, Result> {
       this.#dispatch();
     };
     job.request.send(link.connection).then(
-      (result) => ended(() => this.#responded(link, job, { result, sentAtMs })),
+      (result) => ended(() => this.#responded(link, job, { result, sentAtMs, idleMs })),
       (error: unknown) => ended(() => this.#broke(link, job, error)),
     );
   }
@@ -298,10 +312,14 @@ class Group<C extends Connection, Result> {
     });
   }
 
-  #responded(link: Link<C, Result>, job: Job<C, Result>, response: { result: Result; sentAtMs: number }): void {
+  #responded(
+    link: Link<C, Result>,
+    job: Job<C, Result>,
+    response: { result: Result; sentAtMs: number; idleMs: number },
+  ): void {
     link.heardAtMs = this.#clock.now();
     this.#setSuspect(link, false);
-    this.#earnCredit(link.heardAtMs - response.sentAtMs);
+    this.#earnCredit(link.heardAtMs - response.sentAtMs, this.#idleMs() - response.idleMs);
     if (this.#links.has(link) && link.connection.isUsable()) this.#idle.push(link);
     else this.#drop(link);
     const { caller } = job;
@@ -318,14 +336,19 @@ class Group<C extends Connection, Result> {
    * While responses take less than twice as long as the fastest, their time is mostly the round trip, and another
    * connection adds throughput. When they take longer, the requests queue up at one end, and it would only add a handshake.
    */
-  #earnCredit(tookMs: number): void {
+  #earnCredit(tookMs: number, idleMs: number): void {
     const nowMs = this.#clock.now();
     if (this.#waiting.size > 0 && nowMs - this.#backlogSinceMs > poolLimits.backlogMsPerConnection * this.#count) {
       this.#backlogSinceMs = nowMs;
       this.#fastestMs = tookMs;
     }
     this.#fastestMs = Math.min(this.#fastestMs, tookMs);
-    if (tookMs <= 2 * this.#fastestMs) this.#credit = Math.min(this.#credit + 1, poolLimits.handshakes);
+    const earned = idleMs >= poolLimits.idleShareMin * tookMs ? 1 : 1 / poolLimits.busyResponses;
+    if (tookMs <= 2 * this.#fastestMs) this.#credit = Math.min(this.#credit + earned, poolLimits.handshakes);
+  }
+
+  #idleMs(): number {
+    return this.#clock.idleMs?.() ?? this.#clock.now();
   }
 
   /** A new connection has responded before an old one. Whatever has ended that one has probably ended the others too. */
@@ -373,7 +396,7 @@ class Group<C extends Connection, Result> {
 
   #unqueue(job: Job<C, Result>): void {
     job.repeatTimer?.cancel();
-    this.#waiting.delete(job);
+    if (this.#waiting.delete(job)) job.request.onQueued?.(false);
     this.#repeats.delete(job);
     this.#overdue.delete(job);
   }

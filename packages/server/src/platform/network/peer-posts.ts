@@ -1,6 +1,7 @@
 /** Requests to other members with a whole response, over a pool of connections for each peer. */
 
 import type { Socket } from "node:net";
+import { performance } from "node:perf_hooks";
 import {
   clearTimeout,
   type DialTls,
@@ -69,7 +70,7 @@ export class PeerPosts {
     if (this.#pools.size >= keptPoolsMax) {
       for (const [other, { isEmpty }] of this.#pools) if (isEmpty) this.#pools.delete(other);
     }
-    pool = new ConnectionPool(nodeClock);
+    pool = new ConnectionPool({ ...nodeClock, idleMs: () => performance.nodeTiming.idleTime });
     this.#pools.set(peer, pool);
     return pool;
   }
