@@ -91,6 +91,8 @@ export class Applier {
    * nothing is thrown.
    */
   onFailure: (error: unknown) => boolean = () => false;
+  /** @internal Counts the slices of large entries after their first. */
+  resumedSlices = 0;
   readonly #ports: ApplierPorts;
   /** One object for all entries. `shouldApply` is set for each entry, and `nowMs` for each iteration. */
   readonly #options: { -readonly [Key in keyof ApplyOptions]: ApplyOptions[Key] };
@@ -381,7 +383,7 @@ export class Applier {
     if (!machine.busy) {
       this.#beganMs = this.#lookedAtMs;
       this.#options.keptRangeBudget = this.#ports.entryBegins?.(entry);
-    }
+    } else this.resumedSlices++;
     const outcome = machine.busy ? machine.resume(units) : machine.apply(entry, this.#options, units);
     if (outcome === undefined) return false;
     this.#ports.entryEnded?.(entry, outcome);

@@ -13,6 +13,7 @@ import type { Refusal } from "../refusal.js";
 import { asProposal, boundProposalType, repeatType } from "../retries/peer-messages.js";
 import { Retries } from "../retries/retries.js";
 import { waitLimits } from "../scheduler/limits.js";
+import { schedulerOf } from "../scheduler/scheduler.js";
 import { AppliedWaits } from "./applied-waits.js";
 import { Applier, type ConfChangeOutcome } from "./applier.js";
 import { Campaigns } from "./campaigns.js";
@@ -512,6 +513,7 @@ export class Consensus {
       proposals: () => this.#proposals.progress,
       readingSinceMs: () => this.#reads.waitingSinceMs,
       isCongested: () => this.#ports.backend().isCongested,
+      longWorkSlices: () => this.applier.resumedSlices + (schedulerOf(this.#parts.clock)?.bulkSlices ?? 0),
     });
   }
 

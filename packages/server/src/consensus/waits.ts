@@ -32,15 +32,20 @@ export interface WaitsPorts {
   readingSinceMs(): number | undefined;
   /** Whether apply has to wait for a commit of the database. */
   isCongested(): boolean;
+  /** Counts the further slices of large entries and of long reads. */
+  longWorkSlices(): number;
 }
 
 export class Waits {
   latest: WaitSample = { idleMs: 0, waitMs: 0, delayMs: 0, silenceMs: 0, receivedBytes: 0 };
+  /** When a tick was last late beside a large entry or a long read. Its clients would delay a successor as well. */
+  overworkedAtMs: number = Number.NEGATIVE_INFINITY;
   readonly #ports: WaitsPorts;
   readonly #proposed = new Backlog();
   readonly #uncommitted = new Backlog();
   readonly #unwritten = new Backlog();
   readonly #unapplied = new Backlog();
+  #longWorkSlices = 0;
   #term = -1;
   #termSinceMs = 0;
   #heardAtMs = 0;
@@ -69,6 +74,9 @@ export class Waits {
     const { raft, applier, heartbeatMs } = this.#ports;
     if (raft.term !== this.#term) this.#beginTerm(nowMs);
     if (this.#hasHeard) this.#heardAtMs = nowMs;
+    const slices = this.#ports.longWorkSlices();
+    if (slices !== this.#longWorkSlices && idleMs > 1.5 * heartbeatMs) this.overworkedAtMs = nowMs;
+    this.#longWorkSlices = slices;
     const unwrittenMs = this.#unwritten.sample({ last: raft.lastIndex, finished: raft.stableIndex }, nowMs);
     const unappliedMs = this.#unapplied.sample({ last: raft.committed, finished: applier.index }, nowMs);
     this.latest = {

@@ -29,7 +29,7 @@ export interface ProgressReport {
   readonly isWaiting: boolean;
   /** The follower's last probe of the leader got no response. */
   readonly isCutOff: boolean;
-  /** The leader copies or defragments its database. */
+  /** The leader copies or defragments its database, or is delayed by large requests. */
   readonly isBusy: boolean;
 }
 
@@ -116,7 +116,7 @@ export interface Situation {
 const probesMin = 3;
 /** A longer wait than so many election timeouts excuses no slower successor. */
 const countedTimeoutsMax = 2;
-/** A leader that copies its database is replaced only after a wait of so many election timeouts. */
+/** A busy leader is replaced only after a wait of so many election timeouts. */
 const busyTimeouts = 5;
 /** Election timeouts within which a probe must get its response. */
 export const probeTimeouts = 2;

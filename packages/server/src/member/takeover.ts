@@ -89,6 +89,7 @@ export class Takeover {
   #episode: Episode | undefined;
   /** When a probe of a voter that waits last arrived. */
   #askedAtMs = Number.NEGATIVE_INFINITY;
+  #dissatisfiedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(ports: TakeoverPorts, shared: SharedPreference) {
     this.#ports = ports;
@@ -97,8 +98,9 @@ export class Takeover {
   }
 
   get report(): ProgressReport {
-    const { memberId, raft, consensus } = this.#ports;
+    const { memberId, raft, consensus, clock, electionTimeoutMs } = this.#ports;
     const leads = raft.lead === memberId;
+    const isOverworked = clock.now() - consensus.waits.overworkedAtMs < electionTimeoutMs;
     const distanceMs = this.#distanceMs;
     const hasFailed = this.#episode?.voters.get(this.#leader)?.hasFailed;
     // Until the first probe has ended, distance may explain any wait.
@@ -110,7 +112,7 @@ export class Takeover {
       delayMs: Math.round(this.#window.delayMs),
       isWaiting: !leads && this.#window.isSuspicious(distanceMs),
       isCutOff: hasFailed === true,
-      isBusy: leads && (consensus.isCopyingDatabase || this.#shared.isUnfit()),
+      isBusy: leads && (isOverworked || consensus.isCopyingDatabase || this.#shared.isUnfit()),
     };
   }
 
@@ -134,7 +136,8 @@ export class Takeover {
     if (!leads) this.#window.add({ ...sample, waitMs: Math.max(sample.waitMs, this.#leadersWaitMs(nowMs)) });
     const waits = leads ? sample.waitMs > longWaitTicks * heartbeatMs : this.#window.isSuspicious(0);
     const isAsked = nowMs - this.#askedAtMs < electionTimeoutMs;
-    consensus.forcedElection.unwanted = 0n;
+    // A candidate may act on a report that is an election timeout old, and then needs this member's help.
+    if (nowMs - this.#dissatisfiedAtMs >= electionTimeoutMs) consensus.forcedElection.unwanted = 0n;
     if ((!waits && !isAsked) || !this.#hasFellows()) {
       this.#episode = undefined;
       return;
@@ -145,7 +148,10 @@ export class Takeover {
     const probesFellows = leads ? waits : own.isWaiting || this.#hasWaitingFellow(episode, nowMs);
     for (const id of this.#otherVoterIds()) if (id === this.#leader ? waits : probesFellows) this.#probe(episode, id);
     if (leads) return;
-    if (own.waitMs > 0) consensus.forcedElection.unwanted = this.#leader;
+    if (own.waitMs > 0) {
+      consensus.forcedElection.unwanted = this.#leader;
+      this.#dissatisfiedAtMs = nowMs;
+    }
     this.#decide(episode, own, nowMs);
   }
 
@@ -160,6 +166,7 @@ export class Takeover {
     this.#window = new WaitWindow(this.#ports.heartbeatMs);
     this.#episode = undefined;
     this.#askedAtMs = Number.NEGATIVE_INFINITY;
+    this.#dissatisfiedAtMs = Number.NEGATIVE_INFINITY;
   }
 
   /** A follower without clients learns only from the leader that entries or leases wait. */

@@ -51,6 +51,8 @@ export class Scheduler {
   readonly queues: Readonly<Record<WorkQueueName, WorkQueue>>;
   /** @internal See `MemoryPlan.queueBytes`. */
   readonly queueBytesMax: number | undefined;
+  /** @internal Counts the work that was queued in `bulk`. */
+  bulkSlices = 0;
   readonly #clock: SchedulerClock;
   readonly #lanes: Lane[] = [];
   /** Since the queues were last served, which may be many iterations ago: a callback for each would slow short reads. */
@@ -88,6 +90,7 @@ export class Scheduler {
     const enqueue = (work: () => void, flow: Flow, keptBytes: number): void => {
       // An idle queue saves up nothing.
       if (waiting.depth === 0) lane.virtualMs = Math.max(lane.virtualMs, this.#virtualMs);
+      if (name === "bulk") this.bulkSlices++;
       waiting.push(flow, work, keptBytes);
       this.#wake();
     };
