@@ -1,6 +1,5 @@
 /** The faults of one member, and the conditions that slow all members alike. */
 
-import { setTimeout as delay } from "node:timers/promises";
 import { op } from "@etcd-ts/client";
 import type { Member } from "../../harness/member.js";
 import { clientPort, type Site } from "./site.js";
@@ -42,9 +41,8 @@ function hangDataDisk(site: Site, member: Member, other: Member): void {
   const client = site.connect("root", [other]);
   const success = Array.from({ length: 100 }, (_, index) => op.put(`burst/${index}`, ""));
   const burst = async (): Promise<void> => {
-    // By then a commit of the database has begun.
-    await delay(300);
-    for (let i = 0; i < 110; i++) await client.kv.txn({ success });
+    // The commit that hangs may take up to 10,000 of them with it.
+    for (let i = 0; i < 250; i++) await client.kv.txn({ success });
   };
   void burst()
     .catch((error: unknown) => console.error(`  The burst of writes ended early: ${error}`))
