@@ -151,7 +151,7 @@ test("rolling restarts that are more than two hours apart build up no pause", as
       await zones.run(minuteMs);
     }
   }
-  const { pauses } = far.member!.preferredLeader.respond(new Map());
+  const { pauses } = far.member!.preferredLeader.respond({ pauses: new Map() });
   expect([a, b].map(({ memberId }) => pauses.get(memberId!)?.attempts)).toEqual([1, 1]);
 });
 
