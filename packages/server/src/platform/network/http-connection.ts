@@ -70,7 +70,7 @@ export class HttpConnection implements Connection {
     });
     this.socket.ref();
     const [response] = await Promise.all([responded, this.#send(head, body, request.trailers)]);
-    if (reader.allowsAnother) this.socket.unref();
+    if (reader.allowsAnother && request.headers["connection"] !== "close") this.socket.unref();
     else this.close();
     return response;
   }

@@ -1,5 +1,5 @@
 /**
- * Member to member traffic over Node's HTTP/1.1: keep-alive connections for posts, one connection per stream, no
+ * Member to member traffic over HTTP/1.1: keep-alive connections for posts, one connection per stream, no
  * redirects followed.
  */
 
