@@ -342,6 +342,7 @@ export class Consensus {
       proposalBatchBytesMax,
       successor: (ids) => ports.successor(ids),
       handingOver: () => void this.#parts.metrics.handovers["stalled-wal"]++,
+      commitWaitMs: () => this.waits.commitWaitMs,
       events: {
         softStateChanged: (state) => this.leadership.softStateChanged(state),
         readConfirmed: (context, index) => this.#reads.confirmed(context, index),

@@ -12,6 +12,7 @@ let leadTransferee: bigint;
 let voters: readonly bigint[];
 let peers: readonly Pick<ProgressStatus, "id" | "match" | "isLearner" | "recentActive">[];
 let transfers: bigint[];
+let commitWaitMs: number;
 let stall: DiskStall;
 
 function status(): Status {
@@ -33,11 +34,13 @@ beforeEach(() => {
     { id: 5n, match: 9, isLearner: true, recentActive: true },
   ];
   transfers = [];
+  commitWaitMs = 0;
   stall = new DiskStall({
     raft: { basicStatus: status, status, transferLeader: (id) => transfers.push(id) },
     clock: { now: () => now } as never,
     logger: { log: () => {} },
     electionTimeoutMs,
+    commitWaitMs: () => commitWaitMs,
   });
   stall.writeBegan();
 });
@@ -113,5 +116,47 @@ test("time in which the loop did not run is not the disk's", () => {
   expect([transfers, stall.isSuspended]).toEqual([[], false]);
   // The loop runs again, and still hears nothing of the write.
   expect(tickAt(9400)).toBe(true);
+  expect(transfers).toEqual([3n]);
+});
+
+/** As a follower, it completes a write that takes 1.2 s. It then leads, and begins another write at `beginMs`. */
+function leadAfterSlowWrite(beginMs: number): void {
+  raftState = { lead: 2n, raftState: RaftState.follower };
+  tickAt(1200);
+  stall.writeEnded();
+  raftState = { lead: self, raftState: RaftState.leader };
+  tickAt(beginMs);
+  stall.writeBegan();
+}
+
+test("if the disks are slow alike, the leader hands over only after three election timeouts, and gives that its time", () => {
+  commitWaitMs = 300;
+  leadAfterSlowWrite(10_000);
+  expect(tickAt(12_900)).toBe(true);
+  expect([transfers, stall.isSuspended]).toEqual([[], false]);
+  tickAt(13_000);
+  leadTransferee = 3n;
+  tickAt(13_800);
+  expect([transfers, stall.isSuspended]).toEqual([[3n], false]);
+  tickAt(13_900);
+  expect(stall.isSuspended).toBe(true);
+});
+
+test.each([
+  ["the others commit quickly", 200, 10_000],
+  ["its last slow write was a minute ago", 300, 60_200],
+])("a leader whose disk has been slow hands over after one election timeout if %s", (_, waitMs, beginMs) => {
+  commitWaitMs = waitMs;
+  leadAfterSlowWrite(beginMs);
+  tickAt(beginMs + 1000);
+  expect(transfers).toEqual([3n]);
+});
+
+test("slow commits do not excuse a disk that has never completed such a write", () => {
+  commitWaitMs = 800;
+  tickAt(800);
+  stall.writeEnded();
+  stall.writeBegan();
+  tickAt(1800);
   expect(transfers).toEqual([3n]);
 });

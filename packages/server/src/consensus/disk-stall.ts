@@ -8,6 +8,9 @@
  * check makes it step down. A stalled member that is not the leader does not tick, and therefore does not campaign. All
  * of this ends when the write completes.
  *
+ * If this disk has lately completed such a slow write, and the others commit slowly too, a successor would do no better.
+ * The leader then waits for up to three election timeouts.
+ *
  * The only voter of a cluster just waits for its disk, because no other member can take over.
  *
  * On a busy machine the disk may be fine while this process gets no CPU time. The write has then completed long before
@@ -17,11 +20,16 @@
 
 import { none, RaftState, type RawNode } from "@etcd-ts/raft";
 import type { Clock, Logger } from "../env.js";
+import { advantage } from "./waits.js";
 
 /**
  * An election timeout has at least this many ticks, or the configuration is refused. Source: etcd config.go Validate.
  */
 const ticksPerElectionMin = 5;
+/** Election timeouts for which a leader waits while the disks are slow alike, and for which a slow commit is remembered. */
+const slowAlikeTimeouts = 3;
+/** Election timeouts for which a slow write is remembered. */
+const slowWriteTimeouts = 60;
 
 export interface DiskStallOptions {
   readonly raft: Pick<RawNode, "basicStatus" | "status" | "transferLeader">;
@@ -32,6 +40,8 @@ export interface DiskStallOptions {
   readonly successor?: (ids: readonly bigint[]) => bigint | undefined;
   /** Called when a transfer begins. */
   readonly handingOver?: () => void;
+  /** The age of the leader's oldest uncommitted entry. Followers that are a quorum commit without the leader's disk. */
+  readonly commitWaitMs?: () => number;
 }
 
 export class DiskStall {
@@ -41,11 +51,17 @@ export class DiskStall {
   readonly #electionTimeoutMs: number;
   readonly #successor: DiskStallOptions["successor"];
   readonly #handingOver: DiskStallOptions["handingOver"];
+  readonly #commitWaitMs: DiskStallOptions["commitWaitMs"];
   /**
    * How long the current write has lasted while the event loop was running; undefined while nothing is being written.
    */
   #unsyncedMs: number | undefined;
   #countedUntil = 0;
+  /** The part of that time that does not count, because the disks were slow alike. */
+  #excusedMs = 0;
+  /** When a write last ended that had taken an election timeout. */
+  #slowWriteAtMs = Number.NEGATIVE_INFINITY;
+  #slowCommitAtMs = Number.NEGATIVE_INFINITY;
   #isSuspended = false;
   #isHandingOver = false;
 
@@ -56,6 +72,7 @@ export class DiskStall {
     this.#electionTimeoutMs = options.electionTimeoutMs;
     this.#successor = options.successor;
     this.#handingOver = options.handingOver;
+    this.#commitWaitMs = options.commitWaitMs;
   }
 
   /** Whether a disk stall has left this member neither acting as leader nor knowing another leader. */
@@ -71,10 +88,12 @@ export class DiskStall {
 
   writeBegan(): void {
     this.#unsyncedMs = 0;
+    this.#excusedMs = 0;
     this.#countedUntil = this.#clock.now();
   }
 
   writeEnded(): void {
+    if ((this.#unsyncedMs ?? 0) >= this.#electionTimeoutMs) this.#slowWriteAtMs = this.#clock.now();
     this.#unsyncedMs = undefined;
     if (!this.#isSuspended) return;
     this.#isSuspended = false;
@@ -83,8 +102,9 @@ export class DiskStall {
 
   /** To be called before each tick of raft; false when the tick must be left out. */
   beforeTick(): boolean {
-    if (this.#unsyncedMs === undefined) return true;
     const now = this.#clock.now();
+    if (advantage * (this.#commitWaitMs?.() ?? 0) >= this.#electionTimeoutMs) this.#slowCommitAtMs = now;
+    if (this.#unsyncedMs === undefined) return true;
     this.#unsyncedMs += Math.min(now - this.#countedUntil, this.#electionTimeoutMs / ticksPerElectionMin);
     this.#countedUntil = now;
     const unsyncedMs = this.#unsyncedMs;
@@ -94,9 +114,17 @@ export class DiskStall {
     if (this.#isSuspended) return isLeader;
     const { confState, progress } = this.#raft.status();
     if (confState.voters.length <= 1) return true;
-    if (unsyncedMs >= 2 * this.#electionTimeoutMs) this.#suspend(unsyncedMs);
+    if (isLeader && leadTransferee === none && this.#isSlowAlike(now, unsyncedMs)) {
+      this.#excusedMs = unsyncedMs - this.#electionTimeoutMs;
+    } else if (unsyncedMs - this.#excusedMs >= 2 * this.#electionTimeoutMs) this.#suspend(unsyncedMs);
     else if (isLeader && leadTransferee === none) this.#handOver(unsyncedMs, progress);
     return isLeader;
+  }
+
+  #isSlowAlike(nowMs: number, unsyncedMs: number): boolean {
+    const limitMs = slowAlikeTimeouts * this.#electionTimeoutMs;
+    const isSlowDisk = nowMs - this.#slowWriteAtMs < slowWriteTimeouts * this.#electionTimeoutMs;
+    return isSlowDisk && nowMs - this.#slowCommitAtMs < limitMs && unsyncedMs < limitMs;
   }
 
   /** A suspended leader sends nothing, so it counts as leaderless too. */

@@ -69,6 +69,7 @@ export interface RaftLoopOptions {
   readonly successor?: (ids: readonly bigint[]) => bigint | undefined;
   /** See `DiskStallOptions`. */
   readonly handingOver?: () => void;
+  readonly commitWaitMs?: () => number;
 }
 
 /**

@@ -8,6 +8,9 @@ import { writtenBytes } from "./append-work.js";
 import type { Applier } from "./applier.js";
 import { Backlog } from "./backlog.js";
 
+/** A leader is replaced only if another member could serve this many times faster. */
+export const advantage = 4;
+
 export interface WaitSample {
   /** Milliseconds since the tick before. */
   readonly idleMs: number;
@@ -40,6 +43,8 @@ export class Waits {
   latest: WaitSample = { idleMs: 0, waitMs: 0, delayMs: 0, silenceMs: 0, receivedBytes: 0 };
   /** When a tick was last late beside a large entry or a long read. Its clients would delay a successor as well. */
   overworkedAtMs: number = Number.NEGATIVE_INFINITY;
+  /** The age of the oldest uncommitted entry. It is 0 unless this member leads. */
+  commitWaitMs = 0;
   readonly #ports: WaitsPorts;
   readonly #proposed = new Backlog();
   readonly #uncommitted = new Backlog();
@@ -79,9 +84,11 @@ export class Waits {
     this.#longWorkSlices = slices;
     const unwrittenMs = this.#unwritten.sample({ last: raft.lastIndex, finished: raft.stableIndex }, nowMs);
     const unappliedMs = this.#unapplied.sample({ last: raft.committed, finished: applier.index }, nowMs);
+    const leads = raft.lead === raft.id;
+    this.commitWaitMs = leads ? this.#uncommitted.sample({ last: raft.lastIndex, finished: raft.committed }, nowMs) : 0;
     this.latest = {
       idleMs,
-      waitMs: raft.lead === raft.id ? this.#waitAsLeader(nowMs, unappliedMs) : this.#waitAsFollower(nowMs),
+      waitMs: leads ? this.#waitAsLeader(nowMs, unappliedMs) : this.#waitAsFollower(nowMs),
       delayMs: Math.max(unwrittenMs, this.#writeMsMax, unappliedMs, idleMs - heartbeatMs),
       silenceMs: nowMs - this.#heardAtMs,
       receivedBytes: this.#receivedBytes,
@@ -109,10 +116,9 @@ export class Waits {
   /** Leases wait for the leader's apply. It does not count while it works, since a successor would have the same work. */
   #waitAsLeader(nowMs: number, unappliedMs: number): number {
     const { raft, applier, electionTimeoutMs, isCongested } = this.#ports;
-    const uncommittedMs = this.#uncommitted.sample({ last: raft.lastIndex, finished: raft.committed }, nowMs);
-    if (unappliedMs < electionTimeoutMs) return uncommittedMs;
+    if (unappliedMs < electionTimeoutMs) return this.commitWaitMs;
     const awaitsDisk =
       isCongested() || applier.index >= raft.stableIndex || nowMs - applier.appliedAtMs > electionTimeoutMs;
-    return Math.max(uncommittedMs, awaitsDisk ? unappliedMs : 0);
+    return Math.max(this.commitWaitMs, awaitsDisk ? unappliedMs : 0);
   }
 }

@@ -3,10 +3,8 @@
  * reasons.
  */
 
-import type { WaitSample } from "../consensus/waits.js";
+import { advantage, type WaitSample } from "../consensus/waits.js";
 
-/** A follower takes over only if it could serve this many times faster than the leader does. */
-export const advantage = 4;
 /** Heartbeat intervals above which a wait is long. */
 export const longWaitTicks = 2;
 /** A follower is dissatisfied if it had a long wait at `ticks` of the last `of` ticks. */

@@ -6,11 +6,11 @@
 import { formatDuration } from "@etcd-ts/cli/go-values";
 import type { Membership } from "@etcd-ts/store";
 import type { Consensus } from "../consensus/consensus.js";
+import { advantage } from "../consensus/waits.js";
 import type { Clock, Logger } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { type Pauses, takeovers } from "./leader-preference.js";
 import {
-  advantage,
   cutOffFellow,
   dissatisfiedQuorum,
   type Fellow,

@@ -70,7 +70,7 @@ export function inflict(kind: LastingFault, site: FaultSite): void {
       return setDisks(delayed(/./, random.pick([300, 800])), nodes);
     case "erratic-disks":
       return repeat(site, () => {
-        for (const node of nodes) setDisks(delayed(/./, random.fraction() * 900), [node]);
+        for (const node of nodes) setDisks(delayed(/./, random.fraction() * 1500), [node]);
         return 100;
       });
     case "slow-databases":

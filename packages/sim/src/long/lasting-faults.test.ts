@@ -22,3 +22,7 @@ test.each(["large-packets-out", "packet-loss", "cut-link", "thin-link", "stopped
 test.each(slowConditions)("a cluster with %s keeps its leader", async (lasting) => {
   expect(await violationOf({ mode: "all-slow", lasting })).toBeUndefined();
 });
+
+test("syncs that often take longer than an election timeout on all members do not pass the lead around", async () => {
+  expect(await violationOf({ mode: "all-slow", lasting: "erratic-disks", seconds: 90 })).toBeUndefined();
+});
