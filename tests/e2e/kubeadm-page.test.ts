@@ -14,7 +14,7 @@ test("the kubeadm page has exactly one code block for each text that a procedure
     .join()
     .match(/(?<=\bpage\.block\(\s*)"[^"]+"/g)
     .map((literal) => JSON.parse(literal));
-  const page = new Page("docs/operations/kubeadm.md");
+  const page = new Page("docs/operations/kubeadm.md", "docs/incidents/kubeadm.md");
   expect(texts).toContain("kubeadm join");
   for (const text of texts) expect(page.block(text)).toContain(text);
 });

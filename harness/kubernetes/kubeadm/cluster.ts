@@ -10,7 +10,7 @@ import { Machine } from "./machine.js";
 import { waitFor } from "./wait.js";
 import { Writer } from "./writer.js";
 
-export const page: Page = new Page("docs/operations/kubeadm.md");
+export const page: Page = new Page("docs/operations/kubeadm.md", "docs/incidents/kubeadm.md");
 
 export interface Shape {
   readonly size: 1 | 3;
