@@ -3,7 +3,7 @@
 import { nameOf, type ReportedMember } from "./cluster-state.js";
 import type { Finding } from "./findings.js";
 import { formatId } from "./format.js";
-import { progressFindings } from "./progress.js";
+import { type ProgressFinding, progressFindings } from "./progress.js";
 import { etcdctl, etcdctlFor, type RemedyContext, type Step } from "./steps.js";
 import { leaderOf } from "./topology.js";
 
@@ -44,21 +44,33 @@ export function progressSteps(finding: Finding, context: RemedyContext): readonl
   }
 }
 
-/** Nothing unless one of `suspects` leads, and another voter is connected to all that respond and has no known fault. */
+/** Nothing unless one of `suspects` leads, and another voter is connected both ways to all that serve, and has no known fault. */
 export function moveLeaderSteps(context: RemedyContext, suspects: readonly ReportedMember[]): readonly Step[] {
   const { state, words } = context;
   const leader = suspects.find(({ id, probe }) => id === leaderOf(state) && probe.view?.progress?.isLeader !== false);
   if (leader === undefined) return [];
-  const faulty = [...suspects, ...progressFindings(state).map(({ member }) => member)];
-  const voters = state.members.filter(({ isLearner, probe }) => !isLearner && probe.kind === "responded");
-  const next = voters.find((voter) => {
-    const { view } = voter.probe;
-    if (view === undefined || view.isQuarantined || faulty.includes(voter)) return false;
-    return voters.every(({ id }) => id === voter.id || view.connected.includes(id));
-  });
+  const findings = progressFindings(state);
+  // A member whose calls wait may only suffer from the leader, so it can still be chosen.
+  const faulty = [...suspects, ...findings.flatMap((finding) => (isOfCalls(finding) ? [] : finding.member))];
+  const voters = state.members.filter(
+    ({ isLearner, probe }) => !isLearner && probe.kind === "responded" && probe.view?.isQuarantined !== true,
+  );
+  const isLinked = (from: ReportedMember, to: ReportedMember): boolean =>
+    from === to || from.probe.view?.connected.includes(to.id) !== false;
+  const fit = voters.filter(
+    (voter) =>
+      voter.probe.view !== undefined &&
+      !faulty.includes(voter) &&
+      voters.every((other) => isLinked(voter, other) && isLinked(other, voter)),
+  );
+  const next = fit.find((voter) => !findings.some(({ member }) => member === voter)) ?? fit[0];
   if (next === undefined) return [];
   const commands = [etcdctl(context, `move-leader ${formatId(next.id)}`)];
   return [{ text: words.moveLeaderAway(nameOf(leader), nameOf(next)), commands }];
+}
+
+function isOfCalls(finding: ProgressFinding): boolean {
+  return finding.kind === "overdue" && (finding.work === "read" || finding.work === "proposal");
 }
 
 function snapshotCommands(context: RemedyContext, members: readonly ReportedMember[]): readonly string[] {

@@ -79,11 +79,18 @@ test.each([
   ["the leader is faulty", [waits({ log: 2.3 })], "2"],
   ["the leader and a follower are", [waits({ log: 2.3 }), waits({ database: 5 })], "3"],
   ["the leader's link to one follower is cut", [{ view: { connected: ["3"] } }, { view: { connected: ["3"] } }], "3"],
+  ["the leader is, and a follower waits for it", [waits({ log: 2.3 }), waits({ proposal: 2.3 })], "3"],
+  [
+    "the leader is, a follower waits for it, and the other is quarantined",
+    [waits({ log: 2.3 }), waits({ proposal: 2.3 }), { view: { isQuarantined: true, connected: [] } }],
+    "2",
+  ],
+  ["a follower can dial neither of its peers", [{}, {}, { view: { connected: [] } }], undefined],
   ["a follower is faulty", [{}, waits({ log: 2.3 })], undefined],
   ["the faulty leader has handed over meanwhile", [{ ...waits({ log: 2.3 }), isLeader: false }], undefined],
 ])("the target of move-leader when %s", (_, changes, target) => {
   const state = stateOf(...changes);
-  const steps = remedyFor(findingsIn(state, undefined)[0], { state, words: diagnosisWords });
+  const steps = findingsIn(state, undefined).flatMap((each) => remedyFor(each, { state, words: diagnosisWords }));
   expect(/move-leader (\d)/.exec(steps.flatMap(({ commands }) => commands).join())?.[1]).toBe(target);
 });
 

@@ -227,7 +227,7 @@ export const diagnosisWords = {
     checkMtu: "Compare the MTU of the hosts with that of each tunnel and switch between their peer URLs.",
     saveVersions: "Stop the clients, and save each version of the data:",
     leaveOwnCluster:
-      "Run doctor on another machine of the cluster that you expect. If that lists this member as unreachable, stop this member and its clients, and keep its data directory, which has the writes since its start. Then replace it in that cluster (docs/operations/replace.md, or kubeadm.md).",
+      "Run doctor on another machine of the cluster that you expect. If that lists this member too, stop this member and its clients, and keep its data directory, which has the writes since its start. Then replace it in that cluster (docs/operations/replace.md, or kubeadm.md).",
     correctStrangers:
       'If this cluster is meant to exist, correct the member list of the other one, or stop its members. The log has their addresses, under "refused a request of a peer".',
     checkPeerCertificates:

@@ -457,7 +457,7 @@ export const healthWords = {
     checkMtu: "请比较主机的 MTU 与其 peer URL 之间各隧道和交换机的 MTU。",
     saveVersions: "请停止客户端，并保存每个版本的数据：",
     leaveOwnCluster:
-      "请在预期集群的另一台机器上运行 doctor。如果它显示本成员不可达，请停止本成员及其客户端，并保留其数据目录，其中有它启动以来的写入。然后在该集群中替换它（docs/operations/replace.md 或 kubeadm.md）。",
+      "请在预期集群的另一台机器上运行 doctor。如果它也列出了本成员，请停止本成员及其客户端，并保留其数据目录，其中有它启动以来的写入。然后在该集群中替换它（docs/operations/replace.md 或 kubeadm.md）。",
     correctStrangers:
       '如果本集群本应存在，请修正另一个集群的成员列表，或停止其成员。它们的地址见日志中的 "refused a request of a peer"。',
     checkPeerCertificates:

@@ -24,6 +24,11 @@ const verdicts = {
   warning: "The cluster works, but needs attention.",
   critical: "The cluster has a critical problem.",
 };
+const unseenVerdicts = {
+  ...verdicts,
+  healthy: "No problem was found, but the cluster was not seen to work.",
+  warning: "The cluster needs attention, and not all its members were seen to work.",
+};
 
 export function diagnosisText({ status, state, results }: Diagnosis): string {
   const rows = state.members.map((member) => {
@@ -43,13 +48,12 @@ export function diagnosisText({ status, state, results }: Diagnosis): string {
   return `${rows.length === 0 ? "" : `${table(heads, rows)}\n`}${lines.map(printable).join("\n")}\n\n${verdictOf(status, results)}\n`;
 }
 
-/** A cluster is called healthy only if it was seen to work. */
+/** A cluster is said to be healthy, or to work, only if it was seen to work. */
 function verdictOf(status: Diagnosis["status"], results: readonly CheckResult[]): string {
   const unknown = [...new Set(results.filter(({ severity }) => severity === "unknown").map(({ check }) => check))];
-  if (unknown.length === 0) return verdicts[status];
-  const isUnseen = status === "healthy" && unknown.includes("progress");
-  const verdict = isUnseen ? "No problem was found, but the cluster was not seen to work." : verdicts[status];
-  return `${verdict} Not checked: ${unknown.join(", ")}.`;
+  const isUnseen = results.some(({ check, severity }) => check === "progress" && severity !== "ok");
+  const verdict = (isUnseen ? unseenVerdicts : verdicts)[status];
+  return unknown.length === 0 ? verdict : `${verdict} Not checked: ${unknown.join(", ")}.`;
 }
 
 export function diagnosisJson({ status, state, results }: Diagnosis): string {

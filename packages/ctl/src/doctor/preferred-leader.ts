@@ -29,7 +29,8 @@ export function checkPreferredLeader(context: RemedyContext): readonly CheckResu
     if (reason === undefined) {
       return result("leader", "ok", `${fact}, and can take over once it has been healthy for ten election timeouts.`);
     }
-    const text = "Remove the cause (docs/incidents/leader.md). The leader then hands over by itself, or at once with:";
+    const text =
+      "Remove the cause (docs/incidents/leader.md). The leader then hands over by itself. Only once the member works well again, you can hand over at once:";
     return result("leader", "warning", `${fact}, but does not lead, because ${reason}.`, { text, commands });
   });
 }

@@ -34,8 +34,8 @@ const transferMsMax = 300;
 const roundTripsMax = 6;
 /** TCP waits this long before it repeats a lost packet. */
 const retransmissionMs = 200;
-/** Go etcd repeats the query in its response, so that large packets are tested in both directions. */
-const query = `?padding=${"0".repeat(10_000)}`;
+/** Go etcd repeats the query in its response, so that large packets are tested in both directions. Proxies may refuse 8 kB. */
+const query = `?padding=${"0".repeat(7000)}`;
 const responseBytesMax = 32 * 1024;
 
 interface Attempt {

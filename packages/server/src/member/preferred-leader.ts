@@ -243,6 +243,7 @@ export class PreferredLeader {
     const nowMs = clock.now();
     const voters = this.#voters(this.#otherVoterIds());
     const heldMs = this.#pauses.remainingMs(everyMember, nowMs);
+    const stableMs = stableTimeouts * electionTimeoutMs;
     seen.reasons = {};
     let best: Voter | undefined;
     for (const voter of voters.filter((each) => each.priority > priority)) {
@@ -253,7 +254,7 @@ export class PreferredLeader {
       else seen.healthySince.delete(voter.id);
       if (heldMs > 0) this.#explain(seen, voter, "an operator has moved the leader", heldMs);
       else if (obstacle !== undefined) this.#explain(seen, voter, obstacle, 0);
-      else if (nowMs - healthySince < stableTimeouts * electionTimeoutMs) continue;
+      else if (nowMs - healthySince < stableMs && voter.pausedMs <= stableMs) continue;
       else if (voter.pausedMs > 0) this.#explain(seen, voter, "it did not take or keep the lead", voter.pausedMs);
       else if (voter.priority > (best?.priority ?? 0)) best = voter;
     }

@@ -43,9 +43,10 @@ test("a priority does not return the lead to a member that was replaced", async 
   await scenario.until("the preferred member leads", 20_000, () => cluster.leader === cluster.nodes[0]);
   await replaced(await strike());
   cluster.fabric.links.clear();
-  await scenario.run(25_000);
-  expect(cluster.leader).not.toBe(cluster.nodes[0]);
+  await scenario.run(8000);
   expect(scenario.reasons).toContain("it did not take or keep the lead");
+  await scenario.run(17_000);
+  expect(cluster.leader).not.toBe(cluster.nodes[0]);
 });
 
 test("a follower asks for the lead when the link between the leader and the third member is cut", async () => {

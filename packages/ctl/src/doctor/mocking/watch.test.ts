@@ -123,3 +123,11 @@ test.each([
   const state = await watched((_, path) => /read/.test(path) && { status });
   expect(diagnosisText({ status: "healthy", state, results: checkProgress(state, []) })).toContain(`\n${verdict}\n`);
 });
+
+test.each([
+  ["links", "The cluster works, but needs attention."],
+  ["progress", "The cluster needs attention, and not all its members were seen to work."],
+])("the verdict after a warning of the check %s", (check, verdict) => {
+  const results = [{ check, severity: "warning", message: "", steps: [] }];
+  expect(diagnosisText({ status: "warning", state: { members: [] }, results })).toContain(`\n${verdict}\n`);
+});
