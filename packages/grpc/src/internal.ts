@@ -9,6 +9,7 @@ export { encodeHeaderBlock } from "./core/hpack-encoder.js";
 export { IdTable } from "./core/id-table.js";
 export { ChunkPool } from "./core/output.js";
 export { ServerConnection, type ServerConnectionConfig } from "./core/server-connection.js";
+export { shares, TimeBudget } from "./core/time-budget.js";
 export { TimerWheel } from "./core/timer-wheel.js";
 export { UploadBudget, type Uploader } from "./core/upload-budget.js";
 export { clientContexts, wasChainRefused, wasChainRefusedByAlert } from "./sockets/client-chain.js";
@@ -26,6 +27,7 @@ export {
   setLongTimeout,
   timerDelayMaxMs,
 } from "./sockets/long-timer.js";
+export { loopBudget } from "./sockets/loop-budget.js";
 export { nodeGunzip } from "./sockets/node-gunzip.js";
 export { clearTimeout, queueMicrotask, setImmediate, setInterval, setTimeout } from "./sockets/real-timers.js";
 export { isRefusal, isRefusalText } from "./sockets/refusal.js";

@@ -3,6 +3,7 @@
  * implements them over virtual time. Nothing outside `platform/` and `main.ts` may reach the world another way.
  */
 
+import type { TimeBudget } from "@etcd-ts/grpc/internal";
 import type { Database, DatabaseOptions } from "./database.js";
 import type { JwtKey, JwtOptions } from "./jwt-key.js";
 
@@ -27,6 +28,8 @@ export interface Clock {
   deferLast?(callback: () => void): void;
   /** @internal Whether the event loop has lately spent much of its time waiting for a core. */
   isShortOfCpu?(): boolean;
+  /** @internal That of the event loop. Without it, a member's scheduler makes its own. */
+  readonly budget?: TimeBudget | undefined;
 }
 
 export interface Random {

@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { FlushBatch } from "./flush-batch.js";
+import { loopBudget } from "./loop-budget.js";
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
@@ -58,14 +59,15 @@ test("what is woken by a flush is flushed too", async () => {
 
 test.each([
   [0, 8],
-  [40, 20],
-  [1000, 48],
+  [1000, 20],
 ])(
   "after other work of %i ms, sockets with a backlog are filled %i times in an iteration",
   async (otherMs, expected) => {
     let [nowMs, flushed] = [0, 0];
     const now = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
-    onTestFinished(() => now.mockRestore());
+    const isShort = vi.spyOn(loopBudget, "isShortOfCpu").mockReturnValue(false);
+    for (const mock of [now, isShort]) onTestFinished(() => mock.mockRestore());
+    loopBudget.configure({ heartbeatMs: 100, electionTimeoutMs: 1000 });
     const flushes = new FlushBatch();
     const full = { flush: () => void (++flushed < 400 && flushes.refill(full)) };
     const other = { flush: () => void (++flushed < 400 && flushes.refill(other)) };
@@ -78,6 +80,6 @@ test.each([
       await turn();
       counts.push(flushed - before);
     }
-    expect(new Set(counts.slice(1, -1))).toEqual(new Set([expected]));
+    expect(new Set(counts.slice(2, -1))).toEqual(new Set([expected]));
   },
 );

@@ -3,15 +3,14 @@
  * so that responses that became ready together are written together.
  */
 
-import { performance } from "node:perf_hooks";
+import { loopBudget } from "./loop-budget.js";
 import { nextTick, queueMicrotask, setImmediate } from "./real-timers.js";
 
 /**
- * How many times drained sockets are refilled before the event loop's other work runs. Without a limit, a socket that
- * accepts bytes as fast as they are produced would monopolise the loop. The limit grows with the time that the other work
- * took, because a fixed one would allow only ten megabytes a second when an iteration takes 200 ms.
+ * What the refill of a drained socket is charged, since its work is spread over callbacks and cannot be timed. Without a
+ * limit, a socket that accepts bytes as fast as they are produced would monopolise the loop.
  */
-const refills = { min: 8, perMs: 0.5, max: 48 };
+const refillMs = 0.5;
 
 /** What has output. */
 export interface Flushable {
@@ -22,7 +21,6 @@ export class FlushBatch {
   #waiting: Flushable[] = [];
   #scheduled = false;
   #isGathering = false;
-  #refillsLeft = refills.min;
   /** The sockets that are refilled in the next event-loop iteration. */
   #later: Flushable[] = [];
 
@@ -58,17 +56,13 @@ export class FlushBatch {
    * Like `add`, for a drained socket with a large backlog. The flush may be put off to a later event-loop iteration.
    */
   refill(socket: Flushable): void {
-    if (this.#refillsLeft > 0) {
-      this.#refillsLeft--;
+    if (loopBudget.leftMs("sending") > 0) {
+      loopBudget.charge("sending", refillMs);
       this.add(socket);
-    } else if (this.#later.push(socket) === 1) {
-      const beganMs = performance.now();
-      setImmediate(() => this.#nextIteration(performance.now() - beganMs));
-    }
+    } else if (this.#later.push(socket) === 1) setImmediate(() => this.#nextIteration());
   }
 
-  #nextIteration(waitedMs: number): void {
-    this.#refillsLeft = Math.min(Math.max(refills.min, waitedMs * refills.perMs), refills.max);
+  #nextIteration(): void {
     const later = this.#later;
     this.#later = [];
     for (const socket of later) this.refill(socket);

@@ -10,6 +10,7 @@ import type { Http2Connection } from "../core/connection.js";
 import { ChunkPool, type OutputChunk } from "../core/output.js";
 import { acceptPriority } from "./accept-priority.js";
 import { flushBatch } from "./flush-batch.js";
+import { loopBudget } from "./loop-budget.js";
 import type { NodeTimers } from "./node-timers.js";
 import { setImmediate, setTimeout } from "./real-timers.js";
 
@@ -20,29 +21,10 @@ export const nodeChunkPool: ChunkPool = new ChunkPool((size) => Buffer.allocUnsa
 const goodbyeMs = 1000;
 /**
  * Node reads up to 32 chunks of a socket in a row, which may hold thousands of requests. After a chunk that reaches all
- * three of these limits, reading pauses until the next event-loop iteration.
+ * three of these limits, reading pauses until the next event-loop iteration. Other chunks of that size are read
+ * while the share for reading lasts.
  */
 const heavyChunk = { bytes: 32 * 1024, frames: 256, ms: 1 } as const;
-/**
- * Chunks with few frames are read in a row until they have taken `ms`, and have brought either `bytes` or `frames`. A process
- * that waits for a core can spend 20 ms on one chunk. By time alone it would then read four puts of a Kubernetes object in
- * an iteration, and the client's window updates would wait behind the others.
- */
-const largeChunks = { ms: 20, bytes: 1 << 20, frames: 512 } as const;
-/** For how long all connections together may read beyond that time in one iteration. */
-const overtimeMsMax = 130;
-/** When the first connection of this iteration began to do so. */
-let overtimeBeganMs: number | undefined;
-
-function hasOvertime(nowMs: number): boolean {
-  if (overtimeBeganMs === undefined) {
-    overtimeBeganMs = nowMs;
-    setImmediate(() => {
-      overtimeBeganMs = undefined;
-    });
-  }
-  return nowMs - overtimeBeganMs < overtimeMsMax;
-}
 
 export class SocketDriver {
   readonly #socket: Socket;
@@ -55,8 +37,6 @@ export class SocketDriver {
   #paused = false;
   /** Reading is suspended for the connection's `readDelayMs`, after a heavy chunk, or for new connections. */
   #throttled = false;
-  /** The sums of the large chunks since the last small one, or since the last pause. */
-  #largeChunks: { ms: number; bytes: number; frames: number } | undefined;
   #ending = false;
   readonly #onError: OnError | undefined;
 
@@ -109,26 +89,20 @@ export class SocketDriver {
       this.#onBroken(error);
     }
     this.#receiving = false;
-    acceptPriority.frames += this.#connection.frameCount - framesBefore;
+    const frames = this.#connection.frameCount - framesBefore;
+    acceptPriority.frames += frames;
     if (this.#connection.readDelayMs > 0) this.#throttle(this.#connection.readDelayMs);
-    else if (bytes.length < heavyChunk.bytes) this.#largeChunks = undefined;
-    else this.#tookLargeChunk(bytes, this.#timers.now() - beganMs, this.#connection.frameCount - framesBefore);
+    else if (bytes.length >= heavyChunk.bytes) this.#tookLargeChunk({ ms: this.#timers.now() - beganMs, frames });
     this.flush();
   }
 
-  #tookLargeChunk({ length }: Uint8Array, ms: number, frames: number): void {
-    this.#largeChunks ??= { ms: 0, bytes: 0, frames: 0 };
-    const sums = this.#largeChunks;
-    sums.ms += ms;
-    sums.bytes += length;
-    sums.frames += frames;
-    const isEnough = sums.bytes >= largeChunks.bytes || sums.frames >= largeChunks.frames;
+  #tookLargeChunk({ ms, frames }: { readonly ms: number; readonly frames: number }): void {
+    loopBudget.charge("reading", ms);
     const isHeavy = ms >= heavyChunk.ms && frames >= heavyChunk.frames;
-    if (isHeavy || (sums.ms >= largeChunks.ms && (isEnough || !hasOvertime(this.#timers.now())))) this.#throttle(0);
+    if (isHeavy || loopBudget.leftMs("reading") <= 0) this.#throttle(0);
   }
 
   #throttle(delayMs: number): void {
-    this.#largeChunks = undefined;
     this.#throttled = true;
     const resume = (): void => this.#resume();
     if (delayMs > 0) setTimeout(resume, delayMs).unref();

@@ -34,8 +34,8 @@ test.each([
   }));
   applier.enqueue(entries, () => {});
   const afterEachTurn = [count];
-  for (const turn of deferred) {
-    turn();
+  while (!applier.isIdle) {
+    for (const callback of deferred.splice(0)) callback();
     afterEachTurn.push(count);
   }
   expect(afterEachTurn).toEqual(expected);
@@ -127,34 +127,31 @@ function backlog(count) {
 
 test.each([
   [30, false],
-  [100, true],
-])(
-  "a slice lasts as long as the other work before it, from 10 to %i ms (short of CPU time: %s)",
-  (msMax, isShortOfCpu) => {
-    const { deferred, state, entries, applier } = backlog(200);
-    state.isShortOfCpu = isShortOfCpu;
-    applier.enqueue(entries, () => {});
-    const slices = [1, 20, 500, 0].map((otherMs) => {
-      const before = state.applied;
-      state.nowMs += otherMs;
-      deferred.shift()();
-      return state.applied - before;
-    });
-    expect(slices).toEqual([10, 20, msMax, 10]);
-  },
-);
+  [90, true],
+])("a slice grows with the other work before it, from 10 to %i ms (short of CPU time: %s)", (msMax, isShortOfCpu) => {
+  const { deferred, state, entries, applier } = backlog(200);
+  state.isShortOfCpu = isShortOfCpu;
+  applier.enqueue(entries, () => {});
+  const slices = [1, 30, 500, 0].map((otherMs) => {
+    const before = state.applied;
+    state.nowMs += otherMs;
+    for (const callback of deferred.splice(0)) callback();
+    return state.applied - before;
+  });
+  expect(slices).toEqual([10, 20, msMax, 10]);
+});
 
-test("the time that a wait has given is shared by the following batches, and is used only once", () => {
+test("the batches of one iteration share apply's time", () => {
   const { deferred, state, entries, applier } = backlog(200);
   applier.enqueue(entries.slice(0, 40), () => {});
   state.nowMs += 500;
-  deferred.shift()();
+  for (const callback of deferred.splice(0)) callback();
   const applied = [40, 80].map((from) => {
     state.nowMs += 500;
     applier.enqueue(entries.slice(from, from + 40), () => {});
     return state.applied;
   });
-  expect(applied).toEqual([80, 10 + 100]);
+  expect(applied).toEqual([80, 10 + 90]);
 });
 
 test("fetches stay ahead of an apply that is far behind, beyond the entries that Raft has handed over", () => {

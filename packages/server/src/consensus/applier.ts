@@ -10,6 +10,7 @@
 
 import { assert, emptyBytes } from "@etcd-ts/api";
 import { decodeConfChange } from "@etcd-ts/api/raftpb";
+import { TimeBudget } from "@etcd-ts/grpc/internal";
 import { type ConfChange, type ConfState, type Entry, EntryType } from "@etcd-ts/raft";
 import {
   type ApplyOptions,
@@ -24,6 +25,7 @@ import {
 import { Fetches, type RowReader } from "@etcd-ts/store/internal";
 import type { Clock } from "../env.js";
 import type { Refusal } from "../refusal.js";
+import { schedulerOf } from "../scheduler/scheduler.js";
 
 /** What became of a configuration change. */
 export type ConfChangeOutcome =
@@ -73,12 +75,6 @@ interface CommittedEntries {
 
 /** The work of one event-loop iteration, in units of one or a few microseconds. Clients and peers wait that long. */
 export const applyUnitsPerTurn = 3000;
-/**
- * A slice also ends after some time, since a unit takes much longer in a large index, or when it waits for the disk. When a
- * backlog has waited for other work, the next slices may together take as long as that, so that a busy member does not fall
- * behind its log. One slice would not do, because it also ends with its batch.
- */
-const sliceMs = { min: 10, max: 30, shortOfCpuMax: 100 };
 const entryUnits = 3;
 /** Rows are fetched for so many entries after the applied one. One look ahead also ends at so many pending rows. */
 const entriesAheadMax = 256;
@@ -94,6 +90,8 @@ export class Applier {
   /** @internal Counts the slices of large entries after their first. */
   resumedSlices = 0;
   readonly #ports: ApplierPorts;
+  /** It ends a slice too, since a unit takes much longer in a large index, or when it waits for the disk. */
+  readonly #budget: TimeBudget;
   /** One object for all entries. `shouldApply` is set for each entry, and `nowMs` for each iteration. */
   readonly #options: { -readonly [Key in keyof ApplyOptions]: ApplyOptions[Key] };
   readonly #batches: CommittedEntries[] = [];
@@ -110,10 +108,6 @@ export class Applier {
   #bytes = 0;
   #lookedAtMs = 0;
   #beganMs = 0;
-  /** When the last slice ran out of its budget; undefined if it ended for another reason. */
-  #yieldedAtMs: number | undefined;
-  /** What is left of the time that the last wait has given to the following slices. */
-  #creditMs = 0;
   #scheduled = false;
   #paused = false;
   #halted = false;
@@ -128,6 +122,7 @@ export class Applier {
     start: { readonly index: number; readonly term: number; readonly confState: ConfState },
   ) {
     this.#ports = ports;
+    this.#budget = schedulerOf(ports.clock)?.budget ?? new TimeBudget(ports.clock);
     this.#options = {
       shouldApply: true,
       wantsResult: (id) => ports.wantsResult(id),
@@ -240,15 +235,8 @@ export class Applier {
     const nowMs = this.#ports.clock.now();
     this.#options.nowMs = nowMs;
     this.#lookedAtMs = nowMs;
-    if (this.#yieldedAtMs !== undefined) this.#creditMs = this.#creditFor(nowMs - this.#yieldedAtMs);
-    this.#yieldedAtMs = undefined;
-    this.#applyUntil(nowMs + Math.max(sliceMs.min, this.#creditMs));
-    this.#creditMs = Math.max(0, this.#creditMs - (this.#lookedAtMs - nowMs));
-  }
-
-  #creditFor(waitedMs: number): number {
-    if (waitedMs <= sliceMs.max) return waitedMs;
-    return this.#ports.clock.isShortOfCpu?.() === true ? Math.min(waitedMs, sliceMs.shortOfCpuMax) : sliceMs.max;
+    this.#applyUntil(nowMs + this.#budget.turnMs("apply"));
+    this.#budget.charge("apply", this.#lookedAtMs - nowMs);
   }
 
   #applyUntil(endMs: number): void {
@@ -258,7 +246,7 @@ export class Applier {
       while (batch.next < batch.entries.length) {
         if (this.#stopped || this.#paused) return;
         if (units <= 0 || this.#lookedAtMs >= endMs) {
-          this.#yieldedAtMs = this.#lookedAtMs;
+          this.#budget.measure();
           return this.#schedule();
         }
         const backend = this.#ports.backend();

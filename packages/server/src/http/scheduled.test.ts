@@ -6,13 +6,13 @@ import { ask } from "./testing/fake-exchange.js";
 
 test("each request has an iteration of its own; too many, and those without room, are refused", async () => {
   let turn = 0;
-  const defer = (callback: () => void): unknown =>
+  const deferLast = (callback: () => void): unknown =>
     setImmediate(() => {
       turn++;
       callback();
     });
   const paced = scheduled(
-    new Scheduler({ now: () => 0, defer }).queues.console,
+    new Scheduler({ now: () => 0, defer: setImmediate, deferLast }).queues.console,
     () => turn !== 2,
     (exchange) => {
       if (turn === 3) throw new Error("a bug");

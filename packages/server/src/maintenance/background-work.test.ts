@@ -186,12 +186,11 @@ test("a compaction that waits for room says so once a minute, and one that waits
   expect(mvcc.counts.compactions).toBe(1);
 });
 
-/** A member with 8 GB, whose timers are 60 ms late while `load.isHigh`. */
+/** A member with 8 GB, which is short of CPU time while `load.isHigh`. */
 function setUpOverloaded(parts = {}) {
   const made = setUp({ dataBytes: () => 8e9, ...parts });
   const load = { isHigh: true };
-  const setTimer = made.clock.setTimer.bind(made.clock);
-  made.clock.setTimer = (delayMs, callback) => setTimer(delayMs + (load.isHigh ? 60 : 0), callback);
+  made.clock.isShortOfCpu = () => load.isHigh;
   made.compact(450);
   return { ...made, load };
 }

@@ -5,6 +5,7 @@ import { Fetches } from "@etcd-ts/store/internal";
 import type { Clock, Logger } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { memberFlow } from "../scheduler/fair-queue.js";
+import { sliceMs } from "../scheduler/limits.js";
 import { queueOf, runSlices } from "../scheduler/slices.js";
 import { compactionFreeBytesMin } from "../storage/backend/commit-room.js";
 import { isDamage } from "../storage/checksums/damage.js";
@@ -31,8 +32,6 @@ export interface BackgroundParts extends DelayPorts {
   readonly compactionSleepMs: number;
 }
 
-/** How long steps of compactions may follow each other before the event loop does other work. */
-const compactionSliceMs = 2;
 /** On a disk that clients keep busy, a batch is deleted after this time even if its rows are not fetched yet. */
 const fetchWaitMsMax = 1000;
 /** How often a compaction that waits for a calmer time looks at the load. */
@@ -92,12 +91,10 @@ export class BackgroundWork {
     if (this.#compacting || this.#stopped) return;
     this.#compacting = true;
     this.#compaction ??= this.#begunNow();
-    const { clock } = this.#parts;
-    const dueMs = clock.now() + pauseMs;
-    clock.setTimer(pauseMs, () => {
+    this.#parts.clock.setTimer(pauseMs, () => {
       this.#compacting = false;
       if (this.#stopped) return;
-      if (!this.#parts.mustKeepUp() && this.#delay.shouldWait(clock.now() - dueMs)) {
+      if (!this.#parts.mustKeepUp() && this.#delay.shouldWait()) {
         this.#parts.resetCompactionLag();
         return this.#compactAfter(delayPollMs);
       }
@@ -137,7 +134,7 @@ export class BackgroundWork {
    */
   #compactionSlice(): boolean {
     const { clock, compactionBatchLimit, compactionSleepMs, deletionsAllowed } = this.#parts;
-    const endMs = clock.now() + compactionSliceMs;
+    const endMs = clock.now() + sliceMs;
     for (;;) {
       const rows = Math.min(compactionBatchLimit, deletionsAllowed());
       if (rows === 0) {

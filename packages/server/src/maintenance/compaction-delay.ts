@@ -8,7 +8,7 @@
 import type { Clock, Logger } from "../env.js";
 
 export interface DelayPorts {
-  readonly clock: Pick<Clock, "now" | "setTimer">;
+  readonly clock: Pick<Clock, "now" | "setTimer" | "isShortOfCpu">;
   readonly logger: Logger;
   /** The size of all rows. */
   dataBytes(): number;
@@ -21,8 +21,6 @@ const dataBytesMin = 1 << 30;
 const growthShareMax = 1 / 16;
 /** Members cannot compare their hashes during a compaction, so this is well below Kubernetes' interval of five minutes. */
 const delayMsMax = 120_000;
-/** The member counts as overloaded for `forMs` after a timer has been `lateMs` late. */
-const overload = { lateMs: 50, forMs: 1000 };
 /** A long read or a full disk can hold up a compaction, and must not hold up a defragmentation for ever. */
 const finishMsMax = 60_000;
 
@@ -37,21 +35,19 @@ interface Compactions {
 
 export class CompactionDelay {
   readonly #ports: DelayPorts;
-  #overloadedUntilMs = Number.NEGATIVE_INFINITY;
   #compactions: Compactions | undefined;
 
   constructor(ports: DelayPorts) {
     this.#ports = ports;
   }
 
-  /** To be called before each batch. `lateMs`: by how much its timer was late. */
-  shouldWait(lateMs: number): boolean {
+  /** To be called before each batch. */
+  shouldWait(): boolean {
     const { clock, logger, hasRoomFor } = this.#ports;
     const nowMs = clock.now();
     const dataBytes = this.#ports.dataBytes();
     const compactions = this.#current();
-    if (lateMs >= overload.lateMs) this.#overloadedUntilMs = nowMs + overload.forMs;
-    if (nowMs >= this.#overloadedUntilMs || compactions.isAwaited || dataBytes < dataBytesMin) return false;
+    if (compactions.isAwaited || dataBytes < dataBytesMin || clock.isShortOfCpu?.() !== true) return false;
     const growthMax = compactions.dataBytes * growthShareMax * (1 - (nowMs - compactions.beganMs) / delayMsMax);
     if (growthMax <= 0 || dataBytes - compactions.dataBytes >= growthMax || !hasRoomFor(2 * growthMax)) return false;
     if (!compactions.hasWaited) logger.log("info", "the compaction waits while the member is short of CPU time");

@@ -23,6 +23,7 @@ import type { Clock, Logger, Timer } from "../env.js";
 import type { Standing } from "../quarantine/data-state.js";
 import type { DataStateKeeper } from "../quarantine/data-state-keeper.js";
 import type { Quarantine } from "../quarantine/quarantine.js";
+import { backgroundPauseMs } from "../scheduler/background-pause.js";
 import { type Ballot, judge, type VotingMember } from "./hash-vote.js";
 
 /** What another member says of its data. */
@@ -90,8 +91,6 @@ const askAgainMs = 500;
 const applyLagMs = 200;
 /** Unconfirmed data are checked again at doubling intervals up to this, and sooner when a member comes or goes. */
 const repeatMsMax = 600_000;
-/** Each check may have every member hash all its data, so a pause is at least this many times as long as the check. */
-const pauseFactor = 4;
 
 type Ballots = Map<bigint, Ballot>;
 
@@ -251,7 +250,7 @@ export class CorruptionMonitor {
       if (tookMs === undefined) continue;
       const now = clock.now();
       const dueMs = now + Math.min(askAgainMs * 2 ** repeats, repeatMsMax);
-      last = { situation, repeats, earliestMs: now + tookMs * pauseFactor, dueMs };
+      last = { situation, repeats, earliestMs: now + backgroundPauseMs("pass", tookMs), dueMs };
     }
     this.#isConfirming = false;
   }

@@ -34,7 +34,7 @@ test.each([10, 5000, 300_000])("a pass reads each row of %i bytes once, within t
 
 test.each([
   [1, 80],
-  [30, 300],
+  [30, 270],
   [5000, 1000],
 ])("a step of %i ms is followed by a pause of %i ms", async (stepMs, pauseMs) => {
   let nowMs = 0;

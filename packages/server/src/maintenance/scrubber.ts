@@ -8,6 +8,7 @@
 import { compareBytes, emptyBytes } from "@etcd-ts/api";
 import { type Database, type ScrubPosition, type ScrubStep, tableNames } from "../database.js";
 import type { Clock, Timer } from "../env.js";
+import { backgroundPauseMs } from "../scheduler/background-pause.js";
 import { isDamage } from "../storage/checksums/damage.js";
 
 export interface ScrubberPorts {
@@ -28,8 +29,6 @@ const stepRowsMax = 250;
 const pauseMs = 20;
 /** A step off the event loop is larger and is followed by a longer pause. */
 const offLoopStepBytes = 4 * stepBytesMax;
-/** A step is slow while the cores or the disk are busy, so the pause is at least so many times as long, up to a limit. */
-const yielding = { factor: 10, pauseMsMax: 1000 };
 const firstPassDelayMs = 60_000;
 /** About 24 days; a longer timer would fire at once. */
 const timerMsMax = 2 ** 31 - 1;
@@ -96,7 +95,7 @@ export class Scrubber {
   #stepEnded(bytes: number, { isLast }: { readonly isLast: boolean }): void {
     const { clock, counts } = this.#ports;
     counts.bytes += bytes;
-    const yieldedMs = Math.min(yielding.pauseMsMax, yielding.factor * (clock.now() - this.#stepBeganMs));
+    const yieldedMs = backgroundPauseMs("step", clock.now() - this.#stepBeganMs);
     // A row that is larger than a step takes the time of several.
     if (!isLast) return this.#after(Math.max(yieldedMs, pauseMs * Math.max(1, bytes / stepBytesMax)));
     counts.lastCompletedSeconds = Math.floor(clock.wallTime() / 1000);

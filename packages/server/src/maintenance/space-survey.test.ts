@@ -6,15 +6,15 @@ import type { Clock } from "../env.js";
 import { MemberMetrics } from "../metrics/member-metrics.js";
 import { SpaceSurvey } from "./space-survey.js";
 
-test("it takes two percent of the time, rests after each reading, and begins again only after a change", () => {
+test("it takes a tenth of the time, rests after each reading, and begins again only after a change", () => {
   const store = new StoreFixture();
   for (let i = 0; i < 600; i++) store.put(`/registry/pods/${i}`, "x");
   store.put("caf\u00c3\u00a9/a", "x");
   let timer = { delayMs: 0, callback: (): void => {} };
   let nowMs = 0;
   const clock = {
-    // Whoever looks twice finds that a millisecond has passed.
-    now: () => nowMs++,
+    // Whoever looks twice finds that five milliseconds have passed.
+    now: () => (nowMs += 5),
     wallTime: () => 7000,
     setTimer: (delayMs: number, callback: () => void) => {
       timer = { delayMs, callback };
@@ -29,8 +29,8 @@ test("it takes two percent of the time, rests after each reading, and begins aga
   };
   const keys = (): unknown => [...metrics.prefixes.keys.cells()].map(({ labels, value }) => [...labels, value]);
 
-  expect(delayAfter(() => survey.start())).toBe(50);
-  expect(delayAfter(timer.callback)).toBe(50);
+  expect(delayAfter(() => survey.start())).toBe(45);
+  expect(delayAfter(timer.callback)).toBe(45);
   expect(keys()).toEqual([]);
   expect(delayAfter(timer.callback)).toBe(10_000);
   expect(keys()).toEqual([["/registry/pods/", 600]]);

@@ -9,6 +9,7 @@ import type { Clock, Timer } from "../env.js";
 import { LabelledNumbers } from "../metrics/labelled.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { keyText } from "../observability/telemetry/shown-request.js";
+import { backgroundPauseMs } from "../scheduler/background-pause.js";
 import { isDamage } from "../storage/checksums/damage.js";
 
 export interface SurveyedMember {
@@ -21,14 +22,9 @@ export interface SurveyedMember {
 const depth = 2;
 /** One step covers 250 rows, which takes less than a millisecond. */
 const stepUnits = 4000;
-/**
- * The pause after a step is this many times the step's duration, so the survey takes at most 2 % of the loop's time.
- */
-const pauseFactor = 50;
-const pauseMsMin = 5;
-/** After a survey the next one waits this long, and at least `restFactor` times as long as that one took. */
+/** The least pauses after a step and after a survey. */
+const pauseMsMin = 20;
 const restMsMin = 10_000;
-const restFactor = 10;
 
 export class SpaceSurvey {
   readonly #member: SurveyedMember;
@@ -74,10 +70,10 @@ export class SpaceSurvey {
       return this.#after(restMsMin);
     }
     const endedAt = clock.now();
-    if (usages === undefined) return this.#after(Math.max(pauseMsMin, (endedAt - startedAt) * pauseFactor));
+    if (usages === undefined) return this.#after(Math.max(pauseMsMin, backgroundPauseMs("step", endedAt - startedAt)));
     this.#read = undefined;
     this.#report(usages);
-    this.#after(Math.max(restMsMin, (endedAt - this.#beganMs) * restFactor));
+    this.#after(Math.max(restMsMin, backgroundPauseMs("pass", endedAt - this.#beganMs)));
   }
 
   #after(delayMs: number): void {

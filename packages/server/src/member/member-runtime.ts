@@ -92,6 +92,8 @@ export class MemberRuntime {
     this.#listener = listener;
     const { queueBytes } = memoryPlan(parts.memoryLimits?.totalBytes);
     this.scheduler = new Scheduler(parts.clock, parts.metrics.queues, queueBytes);
+    const { heartbeatMs, electionTicks } = parts.settings;
+    this.scheduler.budget.configure({ heartbeatMs, electionTimeoutMs: heartbeatMs * electionTicks });
     const mustWait = (): boolean =>
       this.consensus.committedIndex - this.consensus.applier.index > writes.applyLagMax || this.#space.mustWait();
     this.#writes = new WriteQueue(parts.clock, mustWait, parts.metrics.queues, queueBytes);

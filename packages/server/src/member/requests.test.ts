@@ -298,7 +298,7 @@ describe("read", () => {
 
     test("are spread over turns, in the order in which they came", () => {
       for (const name of ["a", "b", "c", "d", "bug", "e", "f"]) ask(name);
-      expect(turns()).toEqual(["a,b,c", "d,Error: bug,e", "f"]);
+      expect(turns()).toEqual(["a,b,c", "d,Error: bug,e", "f", ""]);
     });
 
     test.each([

@@ -122,7 +122,8 @@ test("a scrape that fails while it loads does not fail the next one", async () =
 test("scrapes get an iteration each, and are refused behind a thousand", async () => {
   const deferred: (() => void)[] = [];
   const registry = new MetricsRegistry(new MemberMetrics({ extensive: false }), {
-    queue: new Scheduler({ now: () => 0, defer: (callback) => void deferred.push(callback) }).queues.scrapes,
+    queue: new Scheduler({ now: () => 0, defer: setImmediate, deferLast: (callback) => void deferred.push(callback) })
+      .queues.scrapes,
     refresh: () => {},
   });
   const scrapes = Array.from({ length: 1001 }, () => registry.exposition());

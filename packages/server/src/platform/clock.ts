@@ -2,9 +2,9 @@
 
 import { performance } from "node:perf_hooks";
 import { flushResponsesAfter } from "@etcd-ts/grpc";
-import { setImmediate, setLongTimeout } from "@etcd-ts/grpc/internal";
+import { loopBudget, setImmediate, setLongTimeout } from "@etcd-ts/grpc/internal";
 import type { Clock, Timer } from "../env.js";
-import { CpuShortage } from "./process/cpu-shortage.js";
+import { cpuShortage } from "./process/cpu-shortage.js";
 
 /**
  * The callbacks deferred to the next event-loop iteration. They share one `setImmediate`, which costs as much as many
@@ -13,14 +13,16 @@ import { CpuShortage } from "./process/cpu-shortage.js";
 let deferred: (() => void)[] = [];
 /** Within `asOwnIteration`, whose end does what an immediate would. */
 let isIterationOpen = false;
-const cpu = new CpuShortage();
+
+loopBudget.isShortOfCpu = () => cpuShortage.isShort();
 
 /** Node's clocks and timers. */
 export const nodeClock: Clock = {
   now: () => performance.now(),
   wallTime: () => Date.now(),
   setTimer: (delayMs: number, callback: () => void): Timer => setLongTimeout(callback, delayMs),
-  isShortOfCpu: () => cpu.isShort(),
+  isShortOfCpu: () => cpuShortage.isShort(),
+  budget: loopBudget,
   defer(callback: () => void): void {
     if (deferred.push(callback) === 1 && !isIterationOpen) setImmediate(runIteration);
   },

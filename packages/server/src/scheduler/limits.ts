@@ -1,22 +1,11 @@
 /** The limits of the scheduler and of every queue in which requests wait. docs/reference/limits.md lists them for users. */
 
+import { shares } from "@etcd-ts/grpc/internal";
+
 const mebibyte = 1024 * 1024;
 
-/** Milliseconds of one event-loop iteration that all scheduled work may take together. */
-export const iterationBudgetMs = 2;
-/**
- * Work that has waited for unscheduled work gets this part of that time, if that is more than the budget. Otherwise a
- * stream of writes, which makes iterations long, would leave it almost nothing.
- */
-export const busyShare = 0.5;
-/** No scheduled work begins once that of an iteration has taken this long. */
-export const iterationMsMax = 30;
-/**
- * While the member is short of CPU time, the queues that serve clients' reads may go on until the scheduled work has taken
- * as long as the other work minus `afterMs`, and at most `msMax`. An iteration then takes hundreds of milliseconds, and reads
- * would otherwise outlast their deadlines or the history.
- */
-export const longIteration = { afterMs: 30, msMax: 150 } as const;
+/** Milliseconds of one slice of a long task. It is what the queues get of an otherwise idle iteration. */
+export const sliceMs: number = shares.queues.msMin;
 /** Milliseconds of work that a flow gets before the next flow of the same queue is served. */
 export const quantumMs = 0.25;
 
@@ -42,28 +31,23 @@ export interface WorkLimits extends QueueLimits {
   readonly costMsMin: number;
   /** The part of its time that counts towards the budget; all of it counts among the queues. Default: 1. */
   readonly chargedShare?: number;
-  /**
-   * Its part in the further time of `longIteration`, which lasts only while a queue that `extends` it has work. One that
-   * `shares` it keeps its weight beside those, but does not make iterations longer by itself.
-   */
-  readonly overtime?: "extends" | "shares";
 }
 
 /** Queues whose requests wait for time on the event loop, in the order of priority. */
 export const workQueues: Readonly<Record<WorkQueueName, WorkLimits>> = {
   // Writes run as they arrive, and would leave gets a small part of a busy iteration.
-  gets: { weight: 8, costMsMin: 0, chargedShare: 0.1, overtime: "extends", depthMax: 100_000, bytesMax: 64 * mebibyte },
-  reads: { weight: 8, costMsMin: 0, overtime: "extends", depthMax: 20_000, bytesMax: 64 * mebibyte },
+  gets: { weight: 8, costMsMin: 0, chargedShare: 0.1, depthMax: 100_000, bytesMax: 64 * mebibyte },
+  reads: { weight: 8, costMsMin: 0, depthMax: 20_000, bytesMax: 64 * mebibyte },
   // Copies of the whole database. A follower or an operator waits for each, and few run at a time.
-  transfers: { weight: 8, costMsMin: iterationBudgetMs },
+  transfers: { weight: 8, costMsMin: sliceMs },
   // The gateway counts the bodies and responses that wait here.
-  json: { weight: 4, costMsMin: 0.01, overtime: "extends" },
-  locks: { weight: 4, costMsMin: 0.5, overtime: "shares", depthMax: 20_000, bytesMax: 64 * mebibyte },
-  bulk: { weight: 2, costMsMin: 0.5, overtime: "extends" },
-  "watch-sync": { weight: 2, costMsMin: 1, overtime: "shares" },
-  scrapes: { weight: 1, costMsMin: iterationBudgetMs, depthMax: 1000 },
-  console: { weight: 1, costMsMin: iterationBudgetMs, depthMax: 256 },
-  background: { weight: 1, costMsMin: iterationBudgetMs },
+  json: { weight: 4, costMsMin: 0.01 },
+  locks: { weight: 4, costMsMin: 0.5, depthMax: 20_000, bytesMax: 64 * mebibyte },
+  bulk: { weight: 2, costMsMin: 0.5 },
+  "watch-sync": { weight: 2, costMsMin: 1 },
+  scrapes: { weight: 1, costMsMin: sliceMs, depthMax: 1000 },
+  console: { weight: 1, costMsMin: sliceMs, depthMax: 256 },
+  background: { weight: 1, costMsMin: sliceMs },
 };
 export type WorkQueueName =
   | "gets"

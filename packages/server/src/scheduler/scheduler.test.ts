@@ -71,7 +71,7 @@ describe("the scheduler", () => {
   test.each([
     [0, 2],
     [20, 10],
-    [1000, 30],
+    [1000, 120],
   ])("after %i ms of unscheduled work gives the queues %i ms", (busyMs, expectedMs) => {
     keepBusy("background", "background", 2);
     spend("writes", busyMs);
@@ -79,53 +79,18 @@ describe("the scheduler", () => {
     expect(iterate()).toBe(2);
   });
 
-  test.each([
-    [40, 20],
-    [120, 90],
-    [1000, 150],
-  ])("after %i ms of unscheduled work gives long reads %i ms", (busyMs, expectedMs) => {
-    keepBusy("bulk", "list", 1);
-    spend("writes", busyMs);
-    expect(iterate()).toBe(expectedMs);
-  });
-
-  test("takes the further time of long reads from no other queue, and does not hold it against them", () => {
-    keepBusy("bulk", "list", 1);
-    keepBusy("background", "background", 2);
-    for (let i = 0; i < 10; i++) {
-      spend("writes", 200);
-      iterate();
-    }
-    expect([usedMs["list"], usedMs["background"]]).toEqual([1400, 100]);
-    for (let i = 0; i < 15; i++) iterate();
-    expect([usedMs["list"], usedMs["background"]]).toEqual([1421, 110]);
-  });
-
-  test("gives reads no further time on a core of its own", () => {
+  test("keeps gets within the share of the queues", () => {
     clock.isShortOfCpu = () => false;
     keepBusy("gets", "gets", 1);
     spend("writes", 1000);
-    expect(iterate()).toBe(30);
+    expect(iterate()).toBe(40);
   });
 
-  test("divides the further time among gets, lists and watchers by weight", () => {
+  test("divides an overloaded iteration among gets, lists and watchers by weight", () => {
     for (const queue of ["gets", "bulk", "watch-sync"] as const) keepBusy(queue, queue, 1);
     spend("writes", 1000);
     iterate();
-    expect(usedMs).toEqual({ writes: 1000, gets: 100, bulk: 25, "watch-sync": 25 });
-  });
-
-  test("lets locks keep their share beside lists in the further time", () => {
-    for (const queue of ["bulk", "locks"] as const) keepBusy(queue, queue, 1);
-    spend("writes", 1000);
-    iterate();
-    expect(usedMs).toEqual({ writes: 1000, bulk: 50, locks: 100 });
-  });
-
-  test.each(["watch-sync", "locks"] as const)("gives %s no further time while no read waits", (queue) => {
-    keepBusy(queue, queue, 1);
-    spend("writes", 1000);
-    expect(iterate()).toBe(30);
+    expect(usedMs).toEqual({ writes: 1000, gets: 80, bulk: 20, "watch-sync": 20 });
   });
 
   test("runs several slices of a promised task in a long iteration", () => {

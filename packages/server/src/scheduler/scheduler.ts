@@ -1,23 +1,16 @@
 /**
- * Shares one time budget per event-loop iteration among all work that can be postponed. Queues get the budget by weight, so
+ * Divides the queues' share of the `TimeBudget` among all work that can be postponed. Queues get it by weight, so
  * none starves, and the flows of a queue get equal shares of it.
  *
  * Raft, apply, lease renewals and gets from memory are not scheduled: they run as they arrive, ahead of the queues.
  */
 
 import { assert } from "@etcd-ts/api";
+import { TimeBudget } from "@etcd-ts/grpc/internal";
 import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import { FairQueue, type Flow, memberFlow } from "./fair-queue.js";
-import {
-  busyShare,
-  iterationBudgetMs,
-  iterationMsMax,
-  longIteration,
-  type WorkLimits,
-  type WorkQueueName,
-  workQueues,
-} from "./limits.js";
+import { sliceMs, type WorkLimits, type WorkQueueName, workQueues } from "./limits.js";
 
 /** Work should take about a millisecond at most. If it throws, the member fails. */
 export interface WorkQueue {
@@ -32,7 +25,7 @@ export interface WorkQueue {
   of(flow: Flow): Pick<Clock, "defer">;
 }
 
-export type SchedulerClock = Pick<Clock, "now" | "defer" | "deferLast" | "isShortOfCpu">;
+export type SchedulerClock = Pick<Clock, "now" | "defer" | "deferLast" | "isShortOfCpu" | "budget">;
 
 interface Lane extends WorkLimits {
   readonly waiting: FairQueue<() => void>;
@@ -49,6 +42,8 @@ export function schedulerOf(clock: object): Scheduler | undefined {
 
 export class Scheduler {
   readonly queues: Readonly<Record<WorkQueueName, WorkQueue>>;
+  /** @internal */
+  readonly budget: TimeBudget;
   /** @internal See `MemoryPlan.queueBytes`. */
   readonly queueBytesMax: number | undefined;
   /** @internal Counts the work that was queued in `bulk`. */
@@ -59,15 +54,15 @@ export class Scheduler {
   #usedMs = 0;
   #virtualMs = 0;
   /** Of the queues' current or last turn. */
-  #budgetMs: number = iterationBudgetMs;
+  #turnMs: number = sliceMs;
   /** What the running work has reserved with `reserveSlice`. */
   #reservedMs = 0;
-  #wokenAtMs = 0;
   #isWorking = false;
   #isDue = false;
 
   constructor(clock: SchedulerClock, metrics?: QueueMetrics, queueBytesMax?: number) {
     this.#clock = clock;
+    this.budget = clock.budget ?? new TimeBudget(clock);
     this.queueBytesMax = queueBytesMax;
     const names = Object.keys(workQueues) as WorkQueueName[];
     const queues = names.map((name) => [
@@ -80,7 +75,7 @@ export class Scheduler {
 
   /** For queued work that continues in a promise, where it cannot be timed: how long it may take. It is charged that. */
   reserveSlice(): number {
-    this.#reservedMs = Math.max(iterationBudgetMs, this.#budgetMs - this.#usedMs);
+    this.#reservedMs = Math.max(sliceMs, this.#turnMs - this.#usedMs);
     return this.#reservedMs;
   }
 
@@ -102,9 +97,9 @@ export class Scheduler {
       run: (work, keptBytes = 0, flow = memberFlow) => {
         // What other work begins is a part of that.
         if (this.#isWorking) return work();
-        if (this.#usedMs >= iterationBudgetMs) return enqueue(work, flow, keptBytes);
+        if (this.#usedMs >= sliceMs) return enqueue(work, flow, keptBytes);
         this.#timed(lane, work);
-        if (this.#usedMs >= iterationBudgetMs) this.#wake();
+        if (this.#usedMs >= sliceMs) this.#wake();
       },
       defer: (work, flow = memberFlow) => enqueue(work, flow, 0),
       of: (flow) => ({ defer: (work) => enqueue(work, flow, 0) }),
@@ -114,45 +109,29 @@ export class Scheduler {
   #wake(): void {
     if (this.#isDue) return;
     this.#isDue = true;
-    this.#wokenAtMs = this.#clock.now();
+    this.budget.measure();
     if (this.#clock.deferLast === undefined) this.#clock.defer(this.#serve);
     else this.#clock.deferLast(this.#serve);
   }
 
   readonly #serve = (): void => {
-    // The event loop does not idle while a callback is deferred, so all of the wait was other work.
-    const waitedMs = this.#clock.now() - this.#wokenAtMs;
-    this.#budgetMs = Math.min(Math.max(iterationBudgetMs, busyShare * waitedMs), iterationMsMax);
+    this.#turnMs = this.budget.turnMs("queues");
     this.#usedMs = 0;
     let takenMs = 0;
     try {
       for (let lane = this.#next(); lane !== undefined; lane = this.#next()) {
-        if (this.#usedMs >= this.#budgetMs || takenMs >= iterationMsMax) break;
+        if (this.#usedMs >= this.#turnMs || takenMs >= this.budget.maxMs("queues")) break;
         this.#virtualMs = lane.virtualMs;
         const costMs = this.#serveOne(lane);
         takenMs += costMs;
         lane.virtualMs += costMs / lane.weight;
       }
-      this.#serveOvertime(Math.min(waitedMs - longIteration.afterMs, longIteration.msMax) - takenMs);
     } finally {
+      this.budget.charge("queues", takenMs);
       this.#isDue = false;
-      if (this.#usedMs >= iterationBudgetMs || this.#next() !== undefined) this.#wake();
+      if (this.#usedMs >= sliceMs || this.#next() !== undefined) this.#wake();
     }
   };
-
-  /** No other queue could have had this time, so it does not count against the shares of later iterations. */
-  #serveOvertime(msMax: number): void {
-    if (msMax <= 0 || this.#clock.isShortOfCpu?.() !== true) return;
-    const lanes = this.#lanes
-      .filter(({ overtime }) => overtime !== undefined)
-      .map((lane) => ({ ...lane, virtualMs: 0 }));
-    for (let leftMs = msMax, lane = this.#next(lanes); leftMs > 0 && lane !== undefined; lane = this.#next(lanes)) {
-      if (!lanes.some(({ overtime, waiting }) => overtime === "extends" && waiting.depth > 0)) return;
-      const costMs = this.#serveOne(lane);
-      leftMs -= costMs;
-      lane.virtualMs += costMs / lane.weight;
-    }
-  }
 
   /** Returns what the work has cost. */
   #serveOne(lane: Lane): number {
@@ -163,9 +142,9 @@ export class Scheduler {
     return costMs;
   }
 
-  #next(lanes: readonly Lane[] = this.#lanes): Lane | undefined {
+  #next(): Lane | undefined {
     let next: Lane | undefined;
-    for (const lane of lanes) {
+    for (const lane of this.#lanes) {
       if (lane.waiting.depth > 0 && (next === undefined || lane.virtualMs < next.virtualMs)) next = lane;
     }
     return next;

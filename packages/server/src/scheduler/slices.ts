@@ -6,7 +6,7 @@
 
 import { Budget, type Task } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
-import { iterationBudgetMs, sliceUnits, type WorkQueueName } from "./limits.js";
+import { sliceMs, sliceUnits, type WorkQueueName } from "./limits.js";
 import { schedulerOf } from "./scheduler.js";
 
 /** Works for one slice: the result, once there is one, undefined before. Not called after that. */
@@ -71,7 +71,7 @@ export class Slices {
   readonly #clock: Clock;
   readonly #queue: WorkQueueName;
   #startedAt: number;
-  #lengthMs: number = iterationBudgetMs;
+  #lengthMs: number = sliceMs;
 
   constructor(clock: Clock, queue: WorkQueueName = "background") {
     this.#clock = clock;
@@ -87,7 +87,7 @@ export class Slices {
   async next(): Promise<void> {
     const clock = this.#clock;
     const lengthMs = await new Promise<number>((resolve) =>
-      queueOf(clock, this.#queue).defer(() => resolve(schedulerOf(clock)?.reserveSlice() ?? iterationBudgetMs)),
+      queueOf(clock, this.#queue).defer(() => resolve(schedulerOf(clock)?.reserveSlice() ?? sliceMs)),
     );
     this.begin();
     this.#lengthMs = lengthMs;
@@ -96,7 +96,7 @@ export class Slices {
   /** A slice begins now: the caller has been away on its own. */
   begin(): void {
     this.#startedAt = this.#clock.now();
-    this.#lengthMs = iterationBudgetMs;
+    this.#lengthMs = sliceMs;
   }
 }
 

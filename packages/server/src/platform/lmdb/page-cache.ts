@@ -8,16 +8,17 @@ import fs from "node:fs";
 import { open } from "node:fs/promises";
 import { freemem } from "node:os";
 import { setTimeout } from "@etcd-ts/grpc/internal";
+import { backgroundPauseMs } from "../../scheduler/background-pause.js";
 import { memoryBytes } from "../memory/host.js";
-import { CpuShortage } from "../process/cpu-shortage.js";
+import { cpuShortage } from "../process/cpu-shortage.js";
 
 /** Read-ahead brings a file of this size in with a few reads. */
 const smallFileBytes = 8 << 20;
 /** Each read waits for an iteration of the event loop, so it is large. It fills one small buffer over and over. */
 const readBytes = 8 << 20;
 const bufferBytes = 256 << 10;
-/** While others use the disk and for so long after that, each read is followed by a pause of `factor` times its duration. */
-const yielding = { ms: 1000, factor: 7 };
+/** While others use the disk and for so long after that, each read is followed by a pause. */
+const yieldsForMs = 1000;
 /**
  * A pass with more than this left is interrupted while the member is short of CPU time. It would take seconds of that time,
  * and save none before its end.
@@ -33,8 +34,7 @@ const countIntervalMs = 5;
 const faultsMax = 2;
 /** Faults over a longer time say nothing about the reads of this file. */
 const countAgeMsMax = 100;
-/** After a pass, the next one waits this many times as long as its reads took, and at least `pauseMsMin`. */
-const pauseFactor = 20;
+/** Between two passes. */
 const pauseMsMin = 5000;
 /** After so many blocks were fetched without a read from the disk, the next is expected in memory, and then the whole file. */
 const hitsMin = { block: 256, file: 2048 };
@@ -46,7 +46,6 @@ export class PageCache {
   readonly #path: string;
   readonly #fileBytes: () => number;
   readonly #limitBytes: number | undefined;
-  readonly #cpu = new CpuShortage();
   #isCold: boolean;
   #pass: Promise<void> | undefined;
   /** Where an interrupted pass continues. */
@@ -135,7 +134,7 @@ export class PageCache {
     this.#hasFit = end !== "impossible";
     if (end === "complete") this.#setWarm();
     if (end === "impossible") this.#passOffset = 0;
-    const pauseMs = end === "interrupted" ? 0 : pauseFactor * this.#readMs;
+    const pauseMs = end === "interrupted" ? 0 : backgroundPauseMs("pass", this.#readMs);
     this.#nextPassMs = performance.now() + Math.max(pauseMsMin, pauseMs);
     this.#pass = undefined;
   }
@@ -163,9 +162,9 @@ export class PageCache {
         this.#passOffset += readBytes;
         const tookMs = performance.now() - beganMs;
         this.#readMs += tookMs;
-        if (fileBytes - this.#passOffset > uninterruptedBytesMax && this.#cpu.isShort()) return "interrupted";
-        if (this.#users === 0 && beganMs - this.#usedAtMs >= yielding.ms) continue;
-        await new Promise((resolve) => setTimeout(resolve, Math.min(yielding.ms, yielding.factor * tookMs)));
+        if (fileBytes - this.#passOffset > uninterruptedBytesMax && cpuShortage.isShort()) return "interrupted";
+        if (this.#users === 0 && beganMs - this.#usedAtMs >= yieldsForMs) continue;
+        await new Promise((resolve) => setTimeout(resolve, backgroundPauseMs("step", tookMs)));
       }
       return "complete";
     } finally {

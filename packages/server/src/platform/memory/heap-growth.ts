@@ -7,7 +7,7 @@ import { availableParallelism } from "node:os";
 import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics } from "node:v8";
 import { setTimeout } from "@etcd-ts/grpc/internal";
-import { CpuShortage } from "../process/cpu-shortage.js";
+import { cpuShortage } from "../process/cpu-shortage.js";
 import type { Heap } from "./garbage-limit.js";
 import { setV8Flags, v8Major } from "./v8-flags.js";
 
@@ -46,7 +46,6 @@ const serialCoresMax = 2;
 
 export interface GrowthPorts {
   youngBytes(): number;
-  /** Judges the time since it was last called. */
   isShortOfCpu(): boolean;
   allowYoungGrowth(isAllowed: boolean): void;
   /** Takes the room away if `percent` is undefined. Absent if V8 should always decide. */
@@ -102,7 +101,7 @@ export class HeapGrowth {
     const { giveOldRoom, setTimer } = this.#ports;
     if (giveOldRoom === undefined) return;
     if (room !== this.#period?.room) giveOldRoom(room.percent);
-    // The next call then judges this period alone.
+    // The next call then judges no time from before this period.
     this.#ports.isShortOfCpu();
     const period = { room, majorCount: 0 };
     this.#period = period;
@@ -125,10 +124,9 @@ export function controlHeapGrowth(heap: Heap, memoryBytes: number): void {
     if (percent === undefined && heap.measure().objectBytes <= collectedBytesMax) heap.collect();
   };
   if (availableParallelism() <= serialCoresMax) setV8Flags(["--no-parallel-scavenge"]);
-  const cpu = new CpuShortage();
   const growth = new HeapGrowth({
     youngBytes: () => getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space")?.space_size ?? 0,
-    isShortOfCpu: () => cpu.isShort(),
+    isShortOfCpu: () => cpuShortage.isShort(),
     allowYoungGrowth: (isAllowed) => heap.allowYoungGrowth(isAllowed),
     giveOldRoom: memoryBytes >= memoryBytesMin ? giveOldRoom : undefined,
     setTimer: (delayMs, callback) => void setTimeout(callback, delayMs).unref(),

@@ -28,6 +28,9 @@ export class CpuShortage {
   }
 }
 
+/** The one judge of whether this thread's members are short of CPU time. */
+export const cpuShortage: CpuShortage = new CpuShortage();
+
 /** The thread's time on a run queue, or NaN. Source: Linux Documentation/scheduler/sched-stats.rst. */
 function waitedMs(): number {
   try {

@@ -95,9 +95,9 @@ test("this compaction and the next remove their history while the hash is under 
 });
 
 test.each([
-  [10, 2e9, [80, 40, 40, 40]],
+  [10, 2e9, [180, 90, 90, 90]],
   [10, 1e9, []],
-  [100_000, 2e9, [800_000]],
+  [200_000, 2e9, [1000, 1000]],
 ])(
   "slices of %i ms pause for ten minutes if the file fits into %i free bytes",
   async (sliceMs, freeBytes, expected) => {
@@ -115,7 +115,7 @@ test.each([
     });
     clock.now = () => nowMs;
     clock.setTimer = (delayMs, callback) => {
-      if (delayMs % (4 * sliceMs) === 0 && delayMs <= 8 * sliceMs) {
+      if (nowMs > 0 && [9, 18].some((factor) => delayMs === Math.min(factor * sliceMs, 1000))) {
         pauses.push(delayMs);
         nowMs += delayMs;
         queueMicrotask(callback);

@@ -5,6 +5,7 @@ import type { DetachedHash, HeldState } from "@etcd-ts/store/internal";
 import { isTombstoneKey, readMain, readSub, revisionKeySize, writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import { type PinnedDatabase, tableNames } from "../../database.js";
 import type { Clock, Logger } from "../../env.js";
+import { backgroundPauseMs } from "../../scheduler/background-pause.js";
 import { deferred, unitSlices } from "../../scheduler/slices.js";
 import type { BufferedBackend } from "../backend/buffered-backend.js";
 import { Pin } from "./pin.js";
@@ -20,10 +21,10 @@ export interface CompactionHashParts {
 /** The hash is given up if its compaction has not ended when the next hash is due. */
 const compactionMsMax = 3_600_000;
 /**
- * All members hash at once, and nobody waits for it, so each slice is followed by a pause of so many times its length. The
- * pauses end after `forMs`, and on a disk that is short of space, because the hash would otherwise be given up.
+ * All members hash at once, and nobody waits for it, so each slice is followed by a pause. The pauses end after this time,
+ * and on a disk that is short of space, because the hash would otherwise be given up.
  */
-const yielding = { factor: 4, forMs: compactionMsMax / 6 };
+const pausesForMs = compactionMsMax / 6;
 const keyTable = tableNames.indexOf("key");
 
 /** Never rejects. A hash that is given up is left out of the members' comparison, and a read reports damage by itself. */
@@ -62,7 +63,8 @@ async function readRoots(
       const beganMs = clock.now();
       const result = slice();
       if (result !== undefined) return result;
-      const pauseMs = beganMs < yieldsUntilMs && readers.hasRoom() ? yielding.factor * (clock.now() - beganMs) : 0;
+      const pauseMs =
+        beganMs < yieldsUntilMs && readers.hasRoom() ? backgroundPauseMs("step", clock.now() - beganMs) : 0;
       if (pauseMs > 0) await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve));
     }
   };
@@ -84,7 +86,7 @@ async function readRoots(
     const before = await holdState();
     await new Promise<void>((resolve) => hash.compact(resolve));
     const after = await holdState();
-    if (!(await inSlices((budget) => hash.hashTask({ before, after }, budget), yielding.forMs)))
+    if (!(await inSlices((budget) => hash.hashTask({ before, after }, budget), pausesForMs)))
       throw new Error("the compaction was not finished");
   } finally {
     for (const pin of pins) pin.release();
