@@ -269,27 +269,35 @@ export class Requests {
   }
 
   #checkKeys(requester: RequestContext, access: Access, asked: LeasedKeys, done: () => void): void {
-    const { auth, scheduler, lessor } = this.#ports;
+    const { auth, scheduler } = this.#ports;
     const { caller } = requester;
     if (caller !== undefined && auth.refuseAdmin(caller) === undefined) return done();
     const stranger = this.refusalTo(requester, "user");
     if (stranger !== undefined || caller === undefined) return requester.refuse(stranger ?? "invalidAuthToken");
-    const { revision } = auth;
-    const judge = unitSlices(function* (budget): Task<{ readonly refusal: Reason | undefined }> {
-      if ("keys" in asked) return { refusal: yield* auth.refuseKeysTask(caller, access, asked.keys, budget) };
-      for (const id of "lease" in asked ? [asked.lease] : yield* asked.leases(budget)) {
-        const keys = yield* lessor.keysTask(id, budget);
-        const refusal = yield* auth.refuseKeysTask(caller, access, keys, budget);
-        if (refusal !== undefined || requester.ended) return { refusal };
-      }
-      return { refusal: auth.revision === revision ? undefined : "authOldRevision" };
-    });
+    const judge = unitSlices((budget) => this.#judgeKeys(requester, { caller, access, asked }, budget));
     const queue = scheduler.queues.bulk.of(requester.flow ?? memberFlow);
     runSlices({ defer: (slice) => queue.defer(() => guard(requester, slice)) }, judge, ({ refusal }) => {
       if (requester.ended) return;
       if (refusal === undefined) done();
       else requester.refuse(refusal);
     });
+  }
+
+  /** Each renewal comes here. A generator that is a closure would cost V8 a new prototype and hidden class each time. */
+  *#judgeKeys(
+    requester: RequestContext,
+    { caller, access, asked }: { readonly caller: Caller; readonly access: Access; readonly asked: LeasedKeys },
+    budget: Budget,
+  ): Task<{ readonly refusal: Reason | undefined }> {
+    const { auth, lessor } = this.#ports;
+    const { revision } = auth;
+    if ("keys" in asked) return { refusal: yield* auth.refuseKeysTask(caller, access, asked.keys, budget) };
+    for (const id of "lease" in asked ? [asked.lease] : yield* asked.leases(budget)) {
+      const keys = yield* lessor.keysTask(id, budget);
+      const refusal = yield* auth.refuseKeysTask(caller, access, keys, budget);
+      if (refusal !== undefined || requester.ended) return { refusal };
+    }
+    return { refusal: auth.revision === revision ? undefined : "authOldRevision" };
   }
 
   /** Checked again when a read is done: the alarm may have been applied while it waited for its confirmation. */
