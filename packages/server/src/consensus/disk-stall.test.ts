@@ -119,10 +119,10 @@ test("time in which the loop did not run is not the disk's", () => {
   expect(transfers).toEqual([3n]);
 });
 
-/** As a follower, it completes a write that takes 1.2 s. It then leads, and begins another write at `beginMs`. */
+/** As a follower, it completes a write that takes an election timeout. It then leads, and begins another write at `beginMs`. */
 function leadAfterSlowWrite(beginMs: number): void {
   raftState = { lead: 2n, raftState: RaftState.follower };
-  tickAt(1200);
+  tickAt(1000);
   stall.writeEnded();
   raftState = { lead: self, raftState: RaftState.leader };
   tickAt(beginMs);
@@ -130,7 +130,7 @@ function leadAfterSlowWrite(beginMs: number): void {
 }
 
 test("if the disks are slow alike, the leader hands over only after three election timeouts, and gives that its time", () => {
-  commitWaitMs = 300;
+  commitWaitMs = 250;
   leadAfterSlowWrite(10_000);
   expect(tickAt(12_900)).toBe(true);
   expect([transfers, stall.isSuspended]).toEqual([[], false]);
@@ -144,7 +144,7 @@ test("if the disks are slow alike, the leader hands over only after three electi
 
 test.each([
   ["the others commit quickly", 200, 10_000],
-  ["its last slow write was a minute ago", 300, 60_200],
+  ["its last slow write was a minute ago", 300, 60_000],
 ])("a leader whose disk has been slow hands over after one election timeout if %s", (_, waitMs, beginMs) => {
   commitWaitMs = waitMs;
   leadAfterSlowWrite(beginMs);
@@ -159,4 +159,41 @@ test("slow commits do not excuse a disk that has never completed such a write", 
   stall.writeBegan();
   tickAt(1800);
   expect(transfers).toEqual([3n]);
+});
+
+test("a slow commit excuses a slow disk for three election timeouts", () => {
+  commitWaitMs = 300;
+  leadAfterSlowWrite(10_000);
+  commitWaitMs = 0;
+  tickAt(10_500);
+  stall.writeEnded();
+  stall.writeBegan();
+  tickAt(12_900);
+  expect(transfers).toEqual([]);
+  tickAt(13_000);
+  expect(transfers).toEqual([3n]);
+});
+
+test.each([
+  ["a leader that is handing over", { lead: self, raftState: RaftState.leader }, 3n],
+  ["a member without a leader", { lead: none, raftState: RaftState.follower }, none],
+])("disks that are slow alike do not delay the suspension of %s", (_, state, transferee) => {
+  commitWaitMs = 300;
+  leadAfterSlowWrite(10_000);
+  [raftState, leadTransferee] = [state, transferee];
+  tickAt(12_000);
+  expect(stall.isSuspended).toBe(true);
+});
+
+test("a suspended leader begins no transfer, even if commits turn out to be slow", () => {
+  leadAfterSlowWrite(10_000);
+  tickAt(12_000);
+  [transfers, commitWaitMs] = [[], 300];
+  tickAt(14_000);
+  expect([transfers, stall.isSuspended]).toEqual([[], true]);
+});
+
+test("an operator's transfer is not taken for that of a stall", () => {
+  leadTransferee = 2n;
+  expect(stall.isHandingOver).toBe(false);
 });
