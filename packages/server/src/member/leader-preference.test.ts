@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { everyMember, holdMs, obstacleOf, Pauses, successorAmong, type Voter } from "./leader-preference.js";
+import { everyMember, holdMs, obstacleOf, Pauses, successorAmong, takeovers, type Voter } from "./leader-preference.js";
 
 const hourMs = 3_600_000;
 
@@ -59,6 +59,41 @@ describe("pauses", () => {
     pauses.merge(new Map([[1n, { version: 1, attempts: 3, remainingMs: Number.MIN_SAFE_INTEGER }]]), [1n], 0);
     expect(pauses.table(5).get(1n)?.remainingMs).toSatisfy(Number.isSafeInteger);
     expect(pauses.attempted(1n, 5)).toBe(10_000);
+  });
+
+  test("a member that was never tried has no pause, also after a reset", () => {
+    const pauses = new Pauses();
+    pauses.reset(1n, 5);
+    expect([pauses.remainingMs(1n, 5), pauses.table(5).size]).toEqual([0, 0]);
+  });
+
+  test("a copy that arrives late does not prolong a pause", () => {
+    const pauses = new Pauses();
+    pauses.attempted(1n, 0);
+    pauses.merge(pauses.table(0), [1n], 3000);
+    expect(pauses.remainingMs(1n, 3000)).toBe(7000);
+  });
+
+  test("the highest id, version and number of attempts are accepted", () => {
+    const pauses = new Pauses();
+    pauses.merge(new Map([[0xffff_ffff_ffff_ffffn, { version: 2 ** 48, attempts: 25, remainingMs: 7 }]]), [], 0);
+    expect(pauses.remainingMs(takeovers, 0)).toBe(7);
+  });
+
+  test("a takeover doubles the pause of an old leader that has often failed", () => {
+    const pauses = new Pauses();
+    const lengths = Array.from({ length: 8 }, () => pauses.attempted(1n, 0));
+    pauses.tookOver(1n, 0);
+    expect(pauses.remainingMs(1n, 0)).toBe(2 * lengths[7]);
+  });
+
+  test("the later of two holds in one term wins", () => {
+    const [one, other] = [new Pauses(), new Pauses()];
+    for (const durationMs of [0, holdMs]) {
+      one.hold({ durationMs, term: 2 }, 0);
+      other.merge(one.table(0), [], 0);
+    }
+    expect(other.remainingMs(everyMember, 0)).toBe(holdMs);
   });
 
   test("the hold of a later term wins, and only members keep a pause", () => {

@@ -29,6 +29,16 @@ describe("a follower's waits", () => {
     expect(windowOf([...Array(12).fill(500), ...Array(19).fill(0)]).waitMs(0)).toBe(0);
   });
 
+  test("are long above two heartbeat intervals", () => {
+    const windows = [[], Array(12).fill(200), Array(12).fill(201)].map((waits) => windowOf(waits));
+    expect(windows.map((window) => window.isLongNow(0))).toEqual([false, false, true]);
+    expect(windows.map((window) => window.waitMs(0))).toEqual([0, 0, 201]);
+  });
+
+  test("are the mean of the longest 12 of the last 30", () => {
+    expect(windowOf([...Array(6).fill(400), ...Array(18).fill(0), ...Array(6).fill(600)]).waitMs(0)).toBe(500);
+  });
+
   test("leave out what distance explains", () => {
     expect([100, 300].map((distanceMs) => windowOf(Array(30).fill(800)).waitMs(distanceMs))).toEqual([500, 0]);
   });
@@ -50,7 +60,7 @@ describe("a dissatisfied quorum", () => {
     ["this follower is served", calm, fellow(waiting)],
     ["the other is Go etcd", waiting, fellow(undefined)],
     ["the other reports on another term", waiting, fellow({ ...waiting, term: 1 })],
-    ["this follower is slow itself", { ...waiting, delayMs: 200 }, fellow(waiting)],
+    ["this follower is slow itself", { ...waiting, delayMs: 193 }, fellow(waiting)],
     ["the other is slow itself", waiting, fellow({ ...waiting, delayMs: 200 })],
     ["the link between them is slow", waiting, fellow(waiting, { roundTrips: probes([2, 2, 600]) })],
     ["a probe has just failed", waiting, fellow(waiting, { roundTrips: probes([2, 2]) })],
@@ -63,10 +73,18 @@ describe("a dissatisfied quorum", () => {
     expect(dissatisfiedQuorum(situation(own, [other]))).toBeUndefined();
   });
 
+  test("is more than half of four voters", () => {
+    expect(dissatisfiedQuorum(situation(waiting, [fellow(waiting), fellow(calm)]))).toBeUndefined();
+  });
+
+  test.each([[[189, 189, 189]], [[900, 2, 2, 2]]])("goes by the mean of the last three probes of %j", (times) => {
+    expect(dissatisfiedQuorum(situation(waiting, [fellow(waiting, { roundTrips: probes(times) })]))).toHaveLength(1);
+  });
+
   test("waits five election timeouts for a leader that copies its database", () => {
     const after = (waitMs) =>
       dissatisfiedQuorum(situation({ ...waiting, waitMs }, [fellow(waiting)], { isLeaderBusy: true }));
-    expect([after(4000), after(6000)?.length]).toEqual([undefined, 1]);
+    expect([after(5000), after(5001)?.length]).toEqual([undefined, 1]);
   });
 });
 
@@ -78,10 +96,21 @@ describe("a fellow that is cut off", () => {
   });
 
   test.each([
+    ["it is far away", calm, probes([...Array(13).fill(300), 449])],
+    ["it lost a packet long ago", calm, probes([205, ...Array(13).fill(2)])],
+    ["its link has been steady for just long enough", calm, [{ sentAtMs: 7500, ms: 2 }]],
+    ["this follower is a little slow", { ...calm, delayMs: 250 }, probes(Array(14).fill(2))],
+  ])("is also helped if %s", (_, own, roundTrips) => {
+    expect(cutOffFellow(situation(own, [fellow(cutOff, { roundTrips })]))?.report).toBe(cutOff);
+  });
+
+  test.each([
     ["it reaches the leader", calm, [fellow(waiting)]],
     ["its probes do not arrive here either", calm, [fellow(cutOff, { isHeard: false })]],
     ["it has only just come back", calm, [fellow(cutOff, { roundTrips: probes(Array(10).fill(2)) })]],
-    ["it loses packets here too", calm, [fellow(cutOff, { roundTrips: probes([...Array(13).fill(2), 205]) })]],
+    ["it loses packets here too", calm, [fellow(cutOff, { roundTrips: probes([...Array(13).fill(2), 152]) })]],
+    ["it has not waited for long", calm, [fellow({ ...cutOff, waitMs: 0 })]],
+    ["this follower is slow", { ...calm, delayMs: 251 }, [fellow(cutOff)]],
     ["this follower waits too", waiting, [fellow(cutOff)]],
     ["this follower misses another voter", calm, [fellow(cutOff), fellow(calm, { roundTrips: [] })]],
   ])("is not helped if %s", (_, own, fellows) => {
