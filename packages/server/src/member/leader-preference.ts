@@ -118,7 +118,7 @@ export interface Voter {
   readonly priority: number;
   /** It has responded to a heartbeat within an election timeout. */
   readonly responds: boolean;
-  /** It has stored what was committed half an election timeout ago, and has not reported that it applies late. */
+  /** It has stored what was committed half an election timeout ago, and has not reported that it applies late or is slow. */
   readonly keepsUp: boolean;
   /** Automatic membership means to remove it. */
   readonly isLeaving: boolean;

@@ -281,9 +281,20 @@ describe("with takeovers", () => {
     expect(preferred.respond({ ...healthy, probe: { from: 2n, progress } }).progress.isCutOff).toBe(isCutOff);
   });
 
-  test("only a probe gets a report, which uses what the probe says", () => {
+  test.each([
+    [400, 10, []],
+    [400, 100, [2n]],
+    [200, 10, [2n]],
+  ])("the handover to a preferred voter with delays of %i ms, beside one with %i ms", async (own, other, expected) => {
+    const [second, third] = [own, other].map((delayMs) => ({ ...healthy, progress: { ...progress, delayMs } }));
+    const { did, runUntil } = follower({ isLeader: true, lead: 1n, responses: { 2: second, 3: third } });
+    await runUntil(12_000);
+    expect(did.transfers.map(({ to }) => to)).toEqual(expected);
+  });
+
+  test("a report uses what the probe says", () => {
     const { preferred } = follower({ lead: 0n });
-    expect(preferred.respond(healthy).progress).toBeUndefined();
+    expect(preferred.respond(healthy).progress.leader).toBe(0n);
     expect(preferred.respond({ ...healthy, probe: { from: 2n, progress } }).progress.leader).toBe(3n);
   });
 });

@@ -9,6 +9,7 @@ import { formatDuration } from "@etcd-ts/cli/go-values";
 import type { Status } from "@etcd-ts/raft";
 import type { Membership } from "@etcd-ts/store";
 import type { Leadership } from "../consensus/leadership.js";
+import { advantage } from "../consensus/waits.js";
 import type { Clock, Logger } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { plainStatusOf, type Refusal } from "../refusal.js";
@@ -25,7 +26,7 @@ import {
   type VoterReport,
 } from "./leader-preference.js";
 import { type Probe, Takeover, type TakeoverPorts } from "./takeover.js";
-import type { ProgressReport } from "./takeover-rules.js";
+import { longWaitTicks, type ProgressReport } from "./takeover-rules.js";
 
 export interface PreferenceMessage {
   readonly pauses: PauseTable;
@@ -34,7 +35,7 @@ export interface PreferenceMessage {
 
 export interface PreferenceResponse extends VoterReport {
   readonly pauses: PauseTable;
-  /** Only the response to a probe has it. */
+  /** A member that has takeovers turned off leaves it out. */
   readonly progress?: ProgressReport | undefined;
 }
 
@@ -85,7 +86,7 @@ const keptLeadMs = 2 * 3_600_000;
 interface RoundReport {
   readonly atMs: number;
   readonly expectedIndex: number;
-  readonly report: VoterReport;
+  readonly report: PreferenceResponse;
 }
 
 /** What a leader has seen during its term. */
@@ -179,7 +180,7 @@ export class PreferredLeader {
     this.#merge(pauses);
     if (probe !== undefined) this.#takeover?.probed(probe);
     return {
-      progress: probe && this.#takeover?.report,
+      progress: this.#takeover?.report,
       unfit: this.#isStopping ? "stopping" : unfit(),
       appliedIndex: appliedIndex(),
       hears: this.#otherVoterIds().filter((id) => peers?.hears(id) === true),
@@ -338,12 +339,20 @@ export class PreferredLeader {
         id,
         priority: this.#priorityOf(id),
         responds: leadership.hasHeardFrom(id) && connectedSince(id) !== undefined,
-        keepsUp: hasStored && !appliesLate,
+        keepsUp: hasStored && !appliesLate && !(isCurrent && this.#isSlow(last.report)),
         isLeaving: this.leavingIds.includes(id),
         pausedMs: this.#pauses.remainingMs(id, clock.now()),
         report: isCurrent ? last.report : undefined,
       };
     });
+  }
+
+  /** Whether the voter's own delays are so long, and so unlike another's, that the lead would be taken from it again. */
+  #isSlow({ progress }: PreferenceResponse): boolean {
+    const { takeover } = this.#ports;
+    if (progress === undefined || takeover === undefined) return false;
+    const delaysMs = [...(this.#seen?.reports.values() ?? [])].flatMap(({ report }) => report.progress?.delayMs ?? []);
+    return progress.delayMs > Math.max(longWaitTicks * takeover.heartbeatMs, advantage * Math.min(...delaysMs));
   }
 
   #otherVoterIds(): readonly bigint[] {
