@@ -52,7 +52,6 @@ export {
 export { formatId, formatMoment } from "./diagnosis/format.js";
 export { excludes, formerLearners, isCutOff, withoutFormerLearners } from "./diagnosis/histories.js";
 export { pairsIn, watchedIn } from "./diagnosis/progress.js";
-export { moveLeaderSteps } from "./diagnosis/progress-steps.js";
 export {
   type LinkView,
   type Position,
@@ -66,7 +65,7 @@ export {
 export { admissionSteps, hasRemedy, leftoverAlarmSteps, remedyFor } from "./diagnosis/remedies.js";
 export { sentence } from "./diagnosis/sentences.js";
 export { shellWord } from "./diagnosis/shell.js";
-export { type CommandLine, etcdctl, type RemedyContext, type Step } from "./diagnosis/steps.js";
+export { type CommandLine, etcdctl, etcdctlFor, type RemedyContext, type Step } from "./diagnosis/steps.js";
 export {
   clusterName,
   hasAutoMembership,

@@ -4,7 +4,7 @@ import { nameOf, type ReportedMember } from "./cluster-state.js";
 import type { Finding } from "./findings.js";
 import { formatId } from "./format.js";
 import { type ProgressFinding, progressFindings } from "./progress.js";
-import { etcdctl, etcdctlFor, type RemedyContext, type Step } from "./steps.js";
+import { etcdctlFor, type RemedyContext, type Step } from "./steps.js";
 import { leaderOf } from "./topology.js";
 
 /** Findings of other kinds get no steps. */
@@ -16,10 +16,13 @@ export function progressSteps(finding: Finding, context: RemedyContext): readonl
     case "slowProgress":
       return [...moveLeaderSteps(context, [finding.member]), advise(words.steps.checkLeader)];
     case "overdue": {
+      if (finding.work === "renewal") return [advise(words.steps.checkNewConnections)];
       const isOfDisk = finding.work === "log" || finding.work === "database";
       const text = isOfDisk ? words.steps.checkDisk : words.steps.checkMember;
       return [...moveLeaderSteps(context, [finding.member]), advise(text)];
     }
+    case "slowLog":
+      return [...moveLeaderSteps(context, [finding.member]), advise(words.steps.checkSlowDisk)];
     case "paused":
       return [...moveLeaderSteps(context, [finding.member]), advise(words.steps.checkCpu)];
     case "slowLink":
@@ -65,7 +68,8 @@ export function moveLeaderSteps(context: RemedyContext, suspects: readonly Repor
   );
   const next = fit.find((voter) => !findings.some(({ member }) => member === voter)) ?? fit[0];
   if (next === undefined) return [];
-  const commands = [etcdctl(context, `move-leader ${formatId(next.id)}`)];
+  // The command ends at the first endpoint that fails, as a quarantined member does.
+  const commands = [etcdctlFor(context, [leader], `move-leader ${formatId(next.id)}`)];
   return [{ text: words.moveLeaderAway(nameOf(leader), nameOf(next)), commands }];
 }
 

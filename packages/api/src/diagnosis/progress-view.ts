@@ -5,9 +5,10 @@
 
 /**
  * `read`: a linearizable read has not succeeded. `proposal`: proposals are pending, and nothing is applied. `log` and
- * `database`: a write has not ended. `expiry`: the leader revokes no lease, although it should.
+ * `database`: a write has not ended. `expiry`: the leader revokes no lease, although it should. `renewal`: renewals
+ * have been forwarded, and the leader responds to none.
  */
-export type Work = "read" | "proposal" | "log" | "database" | "expiry";
+export type Work = "read" | "proposal" | "log" | "database" | "expiry" | "renewal";
 
 /** An applied index, and the revision after that entry. */
 export type Position = readonly [index: number, revision: number];
@@ -29,6 +30,8 @@ export interface ProgressView {
   readonly pauses: number;
   /** As `pausedSeconds`, with the short delays of a busy process, and without a last response that doctor has missed. */
   readonly lateSeconds: number;
+  /** The times of its last few writes to the WAL, if those were recent. From outside, only their mean is known. */
+  readonly logWriteSeconds?: readonly number[] | undefined;
   /** Oldest first. */
   readonly positions: readonly Position[];
   /** This and the rest are absent when the member is watched from outside. */

@@ -6,6 +6,7 @@ const quick = { large: "quick", largeSeconds: 0.01 };
 const slow = { large: "slow", largeSeconds: 0.6 };
 const lost = { large: "lost", largeSeconds: 1.7 };
 const waits = (waitSeconds) => ({ waitSeconds, longestWaitSeconds: waitSeconds });
+const writes = (...logWriteSeconds) => ({ logWriteSeconds });
 const at = (index, revision, count = 2) => ({ positions: Array(count).fill([index, revision]) });
 
 /** Member 1 leads. `to` changes its links by the peer's id, and `all` changes every one. */
@@ -33,6 +34,10 @@ test.each([
   ["is idle", []],
   ["has slow disks alike", [waits({ log: 2.2 }), { longestWaitSeconds: { log: 1.5 } }]],
   ["is short of CPU time alike", alike(paused)],
+  ["has had one slow write", [writes(0.01, 0.9, 0.01), writes(0.01)]],
+  ["has writes that are slow alike", [writes(0.9, 0.9, 0.9), writes(0.1, 0.4, 0.1), writes(0.01)]],
+  ["has slow writes, and none to compare them with", [writes(0.9, 0.9, 0.9)]],
+  ["has a member that was too busy to time its writes", [{ ...writes(0.3, 0.3, 0.3), lateSeconds: 0.7 }, writes(0.01)]],
   ["has had one pause", [{ ...paused, pauses: 1 }]],
   ["has saturated links alike", alike({ all: slow })],
   ["has a distant member", [{}, {}, { all: { large: "quick", largeSeconds: 0.9 } }]],
@@ -57,6 +62,8 @@ test.each([
   [["overdue log m2"], [{}, waits({ read: 2.3, log: 2.3 })]],
   [["overdue database m1"], [waits({ database: 5, expiry: 2.3 })]],
   [["overdue database m1", "overdue database m2", "overdue database m3"], alike(waits({ database: 13 }))],
+  [["overdue renewal m3"], [{}, {}, waits({ renewal: 2.3 })]],
+  [["slowLog m2"], [writes(0.01), writes(0.3, 0.3, 0.3)]],
   [["overdue expiry m1"], [waits({ expiry: 2.3 })]],
   [["paused m3"], [{ to: { 3: slow } }, { to: { 3: slow } }, paused]],
   [["largeLost m2 m1 m3"], [{}, { all: lost }]],
@@ -77,6 +84,7 @@ test.each([
 
 test.each([
   ["the leader is faulty", [waits({ log: 2.3 })], "2"],
+  ["the leader has a slow WAL", [writes(0.8), writes(0.01)], "2"],
   ["the leader and a follower are", [waits({ log: 2.3 }), waits({ database: 5 })], "3"],
   ["the leader's link to one follower is cut", [{ view: { connected: ["3"] } }, { view: { connected: ["3"] } }], "3"],
   ["the leader is, and a follower waits for it", [waits({ log: 2.3 }), waits({ proposal: 2.3 })], "3"],
@@ -91,7 +99,9 @@ test.each([
 ])("the target of move-leader when %s", (_, changes, target) => {
   const state = stateOf(...changes);
   const steps = findingsIn(state, undefined).flatMap((each) => remedyFor(each, { state, words: diagnosisWords }));
-  expect(/move-leader (\d)/.exec(steps.flatMap(({ commands }) => commands).join())?.[1]).toBe(target);
+  expect(/--endpoints=http:..c1 move-leader (\d)/.exec(steps.flatMap(({ commands }) => commands).join())?.[1]).toBe(
+    target,
+  );
 });
 
 test.each([

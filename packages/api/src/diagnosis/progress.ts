@@ -11,6 +11,7 @@ export type ProgressFinding =
   /** Most voters serve nothing under the leader `member`. With `slowProgress`, entries are still applied. */
   | { readonly kind: "noProgress" | "slowProgress"; readonly member: ReportedMember }
   | { readonly kind: "overdue"; readonly member: ReportedMember; readonly work: Work; readonly seconds: number }
+  | { readonly kind: "slowLog"; readonly member: ReportedMember; readonly seconds: number }
   /** `share` of the time, 0 to 1. */
   | { readonly kind: "paused"; readonly member: ReportedMember; readonly share: number }
   /** With several `peers`, the fault is that of `member`. With one, it may be at either end. */
@@ -33,12 +34,21 @@ interface Pair {
 }
 
 /** In election timeouts. No client waits for a commit of the database, which may be large. */
-const overdueAfter: Readonly<Record<Work, number>> = { read: 2, proposal: 2, log: 2, expiry: 2, database: 4 };
+const overdueAfter: Readonly<Record<Work, number>> = {
+  read: 2,
+  proposal: 2,
+  log: 2,
+  expiry: 2,
+  renewal: 2,
+  database: 4,
+};
 /** A member differs from the others if its figure is this many times theirs. */
 const factor = 3;
 /** A member that is stopped half of the time may be stopped for only 0.9 s of a watch of 2.4. */
 const pausedShareMax = 0.35;
 const lastingShare = 0.9;
+/** In election timeouts. With the default settings, followers complain of a leader that keeps them waiting as long. */
+const slowLogAfter = 0.2;
 /** The time that a member has for the large requests to one peer. */
 const largeTestSeconds = 1.7;
 /** Three retransmissions, among a few dozen requests. */
@@ -60,7 +70,9 @@ export function progressFindings(state: ClusterState): readonly ProgressFinding[
   const leader = state.members.find(({ id }) => id === leaderOf(state));
   if (leader === undefined) return [];
   const all = watchedIn(state);
-  const own = all.flatMap((one) => overdueFinding(one, all, ["log", "database"]) ?? pausedFinding(one, all) ?? []);
+  const own = all.flatMap(
+    (one) => overdueFinding(one, all, ["log", "database"]) ?? pausedFinding(one, all) ?? slowLogFinding(one, all) ?? [],
+  );
   const paused = own.flatMap(({ kind, member }) => (kind === "paused" ? member : []));
   const causes = [...own, ...linkFindings(state, paused)];
   const voters = state.members.filter(({ isLearner }) => !isLearner);
@@ -70,7 +82,10 @@ export function progressFindings(state: ClusterState): readonly ProgressFinding[
     return [{ kind: isApplying ? "slowProgress" : "noProgress", member: leader }, ...causes];
   }
   const unexplained = all.filter(({ member }) => !own.some((cause) => cause.member === member));
-  return [...causes, ...unexplained.flatMap((one) => overdueFinding(one, all, ["read", "proposal", "expiry"]) ?? [])];
+  return [
+    ...causes,
+    ...unexplained.flatMap((one) => overdueFinding(one, all, ["read", "proposal", "expiry", "renewal"]) ?? []),
+  ];
 }
 
 function isOverdue({ progress }: Watched, work: Work, times = 1): boolean {
@@ -97,6 +112,17 @@ function pausedFinding(one: Watched, all: readonly Watched[]): ProgressFinding |
   // Any process pauses once in a while, for example for one slow sync.
   const isLasting = one.progress.pauses > 1 || share >= lastingShare;
   return differs && isLasting ? { kind: "paused", member: one.member, share } : undefined;
+}
+
+function slowLogFinding(one: Watched, all: readonly Watched[]): ProgressFinding | undefined {
+  const { logWriteSeconds = [0], lateSeconds, electionSeconds = 1 } = one.progress;
+  const seconds = Math.min(...logWriteSeconds);
+  const usual = usualOf(one, all, (other) => Math.max(other.waitSeconds.log ?? 0, ...(other.logWriteSeconds ?? [])));
+  // A process that is late learns late that a write has ended.
+  const isSlow = seconds - lateSeconds / logWriteSeconds.length >= slowLogAfter * electionSeconds;
+  // Without a figure of the others, all disks may be slow alike.
+  const differs = usual !== undefined && usual > 0 && seconds >= factor * usual;
+  return isSlow && differs ? { kind: "slowLog", member: one.member, seconds } : undefined;
 }
 
 /** The median of the other members' figures, or the higher of two. */

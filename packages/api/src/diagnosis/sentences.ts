@@ -88,6 +88,8 @@ function watchSentence(finding: ProgressFinding | Disagreement, words: Diagnosis
       return words.foundSlowProgress(name);
     case "overdue":
       return words.foundOverdue[finding.work](name, formatMoment(finding.seconds));
+    case "slowLog":
+      return words.foundSlowLog(name, formatMoment(finding.seconds));
     case "paused":
       return words.foundPaused(name, `${Math.round(finding.share * 100)}%`);
     case "slowLink":

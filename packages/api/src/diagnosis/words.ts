@@ -76,6 +76,8 @@ export const diagnosisWords = {
     `Most voters have completed no linearizable read or no write for two election timeouts, although ${leader} leads.`,
   foundSlowProgress: (leader: string): string =>
     `Requests on most voters wait for over two election timeouts. The leader ${leader} is slow, or the cluster is overloaded.`,
+  foundSlowLog: (member: string, time: string): string =>
+    `The last writes to the WAL of ${member} took about ${time} each, several times as long as on the other members.`,
   foundPaused: (member: string, share: string): string =>
     `${member} did not run or respond for ${share} of the time that it was watched, unlike the other members.`,
   foundSlowLink: (member: string, peers: string): string =>
@@ -102,9 +104,11 @@ export const diagnosisWords = {
     proposal: (member: string, time: string): string =>
       `Writes have waited on ${member} for ${time}, and it has applied nothing in that time.`,
     log: (member: string, time: string): string =>
-      `A write to the WAL of ${member} has not ended for ${time}. Its disk probably hangs.`,
+      `A write to the WAL of ${member} has not ended for at least ${time}. Its disk probably hangs.`,
     database: (member: string, time: string): string =>
       `A write to the database of ${member} has not ended for ${time}. The disk of its data directory probably hangs.`,
+    renewal: (member: string, time: string): string =>
+      `${member} has had no response to its forwarded lease renewals for ${time}. Its clients may lose their leases.`,
     expiry: (member: string, time: string): string => `The leader ${member} has not let leases expire for ${time}.`,
   },
   restoreQuorum: (needed: number, members: string): string =>
@@ -136,7 +140,7 @@ export const diagnosisWords = {
   keepVote: (member: string, missing: string): string =>
     `Do not stop ${member} yet: the quorum needs its vote. First bring back ${missing}. To check:`,
   checkLink: (member: string): string =>
-    `A member that has just started or joined needs some seconds to connect. If it lasts, check firewalls and peer certificates. On the host of ${member}, this must respond. With peer TLS, add --cacert, --cert and --key with its peer files:`,
+    `A member that has just started or joined needs some seconds to connect. If it lasts, check firewalls, peer certificates and the MTU. On the host of ${member}, this must respond. With peer TLS, add --cacert, --cert and --key with its peer files:`,
   updateUrls: (member: string): string =>
     `Only if ${member} has moved and no longer runs at its old peer URL, set PEER_URLS to its new ones:`,
   moveLeaderToJoin: (leader: string, member: string): string =>
@@ -222,7 +226,9 @@ export const diagnosisWords = {
     checkLeader: "Check the leader's network, disks and CPU. If the next leader does no better, reduce the load.",
     checkMember: "Unless it is only catching up, check its log, its disks, its CPU and its link to the leader.",
     checkDisk: "Check its disk and the kernel's log. It goes on by itself when the write ends.",
-    checkCpu: "Check its CPU limit, swapping, and what else runs on its host.",
+    checkSlowDisk: "Check its disk, and what else uses that disk. A write should take under 10 ms.",
+    checkNewConnections: "Check that it can open new connections to the leader's peer URL, and check the leader's log.",
+    checkCpu: "Check its CPU limit, its disks, swapping, and what else runs on its host.",
     checkBandwidth: "Check the packet loss, the bandwidth and the other traffic between the peer URLs.",
     checkMtu: "Compare the MTU of the hosts with that of each tunnel and switch between their peer URLs.",
     saveVersions: "Stop the clients, and save each version of the data:",

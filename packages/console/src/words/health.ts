@@ -238,6 +238,10 @@ export const healthWords = {
     english.foundSlowProgress,
     (leader) => `多数投票成员上的请求等待超过两个选举超时。leader ${leader} 很慢，或者集群已过载。`,
   ),
+  foundSlowLog: both(
+    english.foundSlowLog,
+    (member, time) => `${member} 最近的 WAL 写入每次耗时约 ${time}，是其他成员的数倍。`,
+  ),
   foundPaused: both(
     english.foundPaused,
     (member, share) => `在观察期间，${member} 有 ${share} 的时间没有运行或没有响应，而其他成员并非如此。`,
@@ -286,8 +290,9 @@ export const healthWords = {
   foundOverdue: both(english.foundOverdue, {
     read: (member, time) => `${member} 已有 ${time} 没有完成线性一致读，其客户端的请求会等待或失败。`,
     proposal: (member, time) => `写入已在 ${member} 上等待 ${time}，其间它没有应用任何日志。`,
-    log: (member, time) => `${member} 的一次 WAL 写入已持续 ${time} 仍未结束，其磁盘可能已挂起。`,
+    log: (member, time) => `${member} 的一次 WAL 写入已持续至少 ${time} 仍未结束，其磁盘可能已挂起。`,
     database: (member, time) => `${member} 的一次数据库写入已持续 ${time} 仍未结束，其数据目录所在的磁盘可能已挂起。`,
+    renewal: (member, time) => `${member} 转发的续租请求已有 ${time} 没有得到响应，其客户端可能丢失租约。`,
     expiry: (member, time) => `leader ${member} 已有 ${time} 没有让租约过期。`,
   }),
 
@@ -360,7 +365,7 @@ export const healthWords = {
   checkLink: both(
     english.checkLink,
     (member) =>
-      `刚启动或刚加入的成员需要几秒钟才能建立连接。如果问题持续，请检查防火墙和 peer 证书。在 ${member} 的主机上，以下命令应有响应。如果使用 peer TLS，请加上 --cacert、--cert 和 --key，并指向它的 peer 文件：`,
+      `刚启动或刚加入的成员需要几秒钟才能建立连接。如果问题持续，请检查防火墙、peer 证书和 MTU。在 ${member} 的主机上，以下命令应有响应。如果使用 peer TLS，请加上 --cacert、--cert 和 --key，并指向它的 peer 文件：`,
   ),
   keepVote: both(
     english.keepVote,
@@ -452,7 +457,9 @@ export const healthWords = {
     checkLeader: "请检查 leader 的网络、磁盘和 CPU。如果下一任 leader 同样如此，请降低负载。",
     checkMember: "除非它只是在追赶日志，否则请检查它的日志、磁盘、CPU 以及与 leader 的链路。",
     checkDisk: "请检查其磁盘和内核日志。写入结束后它会自动继续。",
-    checkCpu: "请检查其 CPU 限额、交换分区的使用，以及主机上运行的其他程序。",
+    checkSlowDisk: "请检查其磁盘，以及还有哪些程序在使用该磁盘。一次写入应少于 10 毫秒。",
+    checkNewConnections: "请检查它能否与 leader 的 peer URL 建立新连接，并查看 leader 的日志。",
+    checkCpu: "请检查其 CPU 限额、磁盘、交换分区的使用，以及主机上运行的其他程序。",
     checkBandwidth: "请检查 peer URL 之间的丢包、带宽和其他流量。",
     checkMtu: "请比较主机的 MTU 与其 peer URL 之间各隧道和交换机的 MTU。",
     saveVersions: "请停止客户端，并保存每个版本的数据：",

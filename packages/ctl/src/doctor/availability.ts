@@ -39,6 +39,7 @@ const checkNames: Partial<Record<Finding["kind"], string>> = {
   slowProgress: "progress",
   overdue: "progress",
   paused: "progress",
+  slowLog: "progress",
   slowLink: "links",
   largeLost: "links",
   certificateRefused: "links",

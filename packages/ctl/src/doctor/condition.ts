@@ -4,7 +4,6 @@ import {
   etcdctl,
   formatMoment,
   type MemberView,
-  moveLeaderSteps,
   nameOf,
   quotaShareMax,
   type RemedyContext,
@@ -42,7 +41,7 @@ export function checkMetrics(all: readonly Measured[], context: RemedyContext, n
   // A replica raises no alarm and starts no compaction.
   const deciding = all.filter(({ member }) => member.probe.view?.replica === undefined);
   const checks = {
-    disk: checkDisk(all, context),
+    disk: checkDisk(all),
     quota: [...checkQuota(deciding, context), ...deciding.flatMap(checkMemory)],
     compaction: checkCompaction(deciding, context, nowMs),
     backup: checkBackup(all, context.state.members, nowMs),
@@ -59,22 +58,20 @@ export function checkMetrics(all: readonly Measured[], context: RemedyContext, n
   ];
 }
 
-function checkDisk(all: readonly Measured[], context: RemedyContext): readonly CheckResult[] {
+function checkDisk(all: readonly Measured[]): readonly CheckResult[] {
   const latencies = all.flatMap(({ member, metrics }) => {
     const bucket = quantileBucket(metrics, "etcd_disk_wal_fsync_duration_seconds", 0.99);
-    return bucket === undefined ? [] : [{ member, name: nameOf(member), ...bucket }];
+    return bucket === undefined ? [] : [{ name: nameOf(member), ...bucket }];
   });
   const slow = latencies.filter(({ lo, count }) => lo >= syncSecondsMax && count >= syncsMin);
   const text = "Every write waits for an fsync, which should take under 10 ms. Give the member an SSD of its own.";
   if (slow.length > 0) {
-    const suspects = slow.map(({ member }) => member);
-    return slow.map(({ member, name, lo }) =>
+    return slow.map(({ name, lo }) =>
       result(
         "disk",
         "warning",
         `More than 1% of the WAL fsyncs of ${name} since its start took over ${formatMoment(lo)}.`,
         { text, commands: [] },
-        ...(member.probe.view?.leader === member.id ? moveLeaderSteps(context, suspects) : []),
       ),
     );
   }

@@ -1,6 +1,6 @@
 /** The check of `--leader-priority`. It gives no result while no voter is known to rank above the leader. */
 
-import { etcdctl, formatId, leaderOf, nameOf, type RemedyContext, type ReportedMember } from "@etcd-ts/api/internal";
+import { etcdctlFor, formatId, leaderOf, nameOf, type RemedyContext, type ReportedMember } from "@etcd-ts/api/internal";
 import { type CheckResult, result } from "./result.js";
 
 export function checkPreferredLeader(context: RemedyContext): readonly CheckResult[] {
@@ -14,7 +14,7 @@ export function checkPreferredLeader(context: RemedyContext): readonly CheckResu
     const reason = preference?.reasons[member.id];
     if (member.isLearner || (reason === undefined && priorityOf(member) <= priorityOf(leader))) return [];
     const fact = `${nameOf(member)} has a higher --leader-priority than the leader ${nameOf(leader)}`;
-    const commands = [etcdctl(context, `move-leader ${formatId(member.id)}`)];
+    const commands = [etcdctlFor(context, [leader], `move-leader ${formatId(member.id)}`)];
     if (preference === undefined) {
       const message = `${fact}, which runs Go etcd or an earlier release and does not hand over by itself.`;
       return result("leader", "warning", message, { text: "Move the leader:", commands });

@@ -29,7 +29,11 @@ function describeWork(state: ClusterState): readonly CheckResult[] {
   if (unseen.length > 0) {
     const why = "The check needs HTTP at the client URL, and may need another try on a busy member";
     return [
-      result("progress", "unknown", `Reads or pending writes were not seen to end on ${namesOf(unseen)}. ${why}.`),
+      result(
+        "progress",
+        "unknown",
+        `Reads, pending writes or renewals were not seen to end on ${namesOf(unseen)}. ${why}.`,
+      ),
     ];
   }
   if (served.length === 0) return [];
@@ -37,8 +41,12 @@ function describeWork(state: ClusterState): readonly CheckResult[] {
 }
 
 /** Work that has waited for most of the watch may not be overdue yet, but it was not seen to end. */
-function hasWorked({ hasRead, watchedSeconds, waitSeconds: { proposal = 0, log = 0 } }: ProgressView): boolean {
-  return hasRead && Math.max(proposal, log) <= watchedSeconds * 0.75;
+function hasWorked({
+  hasRead,
+  watchedSeconds,
+  waitSeconds: { proposal = 0, log = 0, renewal = 0 },
+}: ProgressView): boolean {
+  return hasRead && Math.max(proposal, log, renewal) <= watchedSeconds * 0.75;
 }
 
 function describeStorage(state: ClusterState): readonly CheckResult[] {

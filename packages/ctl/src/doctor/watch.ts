@@ -147,14 +147,24 @@ function withPause(own: ProgressView, { beforeMs, afterMs }: { beforeMs: number;
 
 async function watchFromOutside(session: Session, metrics: string): Promise<ProgressView> {
   const log = new ProgressLog(session.now());
-  const [isLeader, requests] = await Promise.all([
+  const [latest, requests] = await Promise.all([
     watchMetrics(session, log, metrics),
     watchPauses(session, log),
     watchReads(session, log),
   ]);
   // Unless other requests were served meanwhile, it may be doctor or its own link that is slow.
   if (requests < requestsMin) log.idle("read", session.now());
-  return { ...log.view(session.now()), isLeader };
+  const isLeader = samples(latest, "etcd_server_is_leader").length > 0;
+  return { ...log.view(session.now()), isLeader, logWriteSeconds: meanSyncBetween(metrics, latest) };
+}
+
+/** One slow sync says nothing. */
+function meanSyncBetween(first: string, last: string): readonly number[] | undefined {
+  const [seconds = 0, count = 0] = ["sum", "count"].map((part) => {
+    const name = `etcd_disk_wal_fsync_duration_seconds_${part}`;
+    return (gauge(last, name) ?? 0) - (gauge(first, name) ?? 0);
+  });
+  return count > 1 ? [seconds / count] : undefined;
 }
 
 function watchReads(session: Session, log: ProgressLog): Promise<void> {
@@ -183,8 +193,8 @@ async function watchPauses(session: Session, log: ProgressLog): Promise<number> 
   return latencies.length;
 }
 
-/** Resolves to whether the member leads. */
-async function watchMetrics(session: Session, log: ProgressLog, first: string): Promise<boolean> {
+/** Resolves to the last scrape. */
+async function watchMetrics(session: Session, log: ProgressLog, first: string): Promise<string> {
   let latest: string | undefined;
   let last: Position | undefined;
   let scrapedMs = 0;
@@ -205,7 +215,7 @@ async function watchMetrics(session: Session, log: ProgressLog, first: string): 
   });
   // Proposals that were pending may have been applied since, so a wait counts only if a late scrape has seen it.
   if (scrapedMs < watchMs - scrapeMs / 2) log.idle("proposal", scrapedMs);
-  return samples(latest ?? first, "etcd_server_is_leader").length > 0;
+  return latest ?? first;
 }
 
 function jsonIn<Value>(response: HttpResponse | undefined): Value | undefined {

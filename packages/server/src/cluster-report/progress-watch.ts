@@ -56,7 +56,8 @@ export class ProgressWatch {
     // After a pause of the process, the request may come before the timer.
     if (watch.sampledMs === watch.beganMs || nowMs - watch.sampledMs > sampleIntervalMs) this.#sample(watch);
     if (nowMs >= watch.linksTestedMs + linkIntervalMs) void this.#testLinks(watch);
-    const own = { isLeader, electionSeconds: electionTimeoutMs / 1000, links: watch.links };
+    const logWriteSeconds = this.#member.recentLogWritesMs?.map((ms) => Math.ceil(ms) / 1000);
+    const own = { isLeader, logWriteSeconds, electionSeconds: electionTimeoutMs / 1000, links: watch.links };
     const seen = watch.log.view(nowMs);
     const pauses = Math.max(seen.pauses, lastHour.recentPauses(nowMs));
     return { ...seen, ...own, pauses, strangers: metrics.strangers.view(nowMs) };
@@ -89,12 +90,13 @@ export class ProgressWatch {
   }
 
   #noteWaits(log: ProgressLog, nowMs: number): void {
-    const { metrics, lessor, isLeader, backend, isWritingLog, proposalsPending, appliedIndex } = this.#member;
+    const { metrics, leases, lessor, isLeader, backend, isWritingLog, proposalsPending, appliedIndex } = this.#member;
     const note = (work: Work, sinceMs: number | false | undefined, completed: number): void =>
       typeof sinceMs === "number" ? log.waiting(work, { sinceMs, completed }) : log.idle(work, nowMs);
     log.proposals({ pending: proposalsPending, appliedIndex }, nowMs);
     note("log", isWritingLog && nowMs, metrics.walFsyncSeconds.count);
     note("database", backend.commitBeganMs, backend.commitBeganMs ?? 0);
+    note("renewal", leases.unansweredSinceMs, leases.unansweredSinceMs ?? 0);
     note("expiry", isLeader && (!lessor.isPrimary || lessor.hasExpired(nowMs)) && nowMs, metrics.leasesRevoked);
   }
 

@@ -92,3 +92,12 @@ test.each([
 test("nothing has waited before the first tick", () => {
   expect(new Waits({}).latest).toMatchObject({ waitMs: 0, delayMs: 0 });
 });
+
+test("the last three writes to the WAL describe the disk for a minute", () => {
+  const { waits, sampleAt } = member();
+  for (const ms of [1, 2]) waits.written(ms);
+  expect(waits.recentWritesMs(5000)).toBeUndefined();
+  for (const ms of [3, 4]) waits.written(ms);
+  for (const atMs of [5100, 5200]) sampleAt(atMs);
+  expect([65_099, 65_100].map((atMs) => waits.recentWritesMs(atMs))).toEqual([[2, 3, 4], undefined]);
+});

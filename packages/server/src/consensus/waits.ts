@@ -11,6 +11,9 @@ import { Backlog } from "./backlog.js";
 /** A leader is replaced only if another member could serve this many times faster. */
 export const advantage = 4;
 
+/** So many writes to the WAL are remembered, for so many election timeouts after the last. */
+const recentWrites = { count: 3, timeouts: 60 };
+
 export interface WaitSample {
   /** Milliseconds since the tick before. */
   readonly idleMs: number;
@@ -50,6 +53,8 @@ export class Waits {
   readonly #uncommitted = new Backlog();
   readonly #unwritten = new Backlog();
   readonly #unapplied = new Backlog();
+  readonly #writesMs: number[] = [];
+  #writtenAtMs = 0;
   #longWorkSlices = 0;
   #term = -1;
   #termSinceMs = 0;
@@ -73,12 +78,20 @@ export class Waits {
   /** A write to the WAL has taken so long. */
   written(ms: number): void {
     this.#writeMsMax = Math.max(this.#writeMsMax, ms);
+    if (this.#writesMs.push(ms) > recentWrites.count) this.#writesMs.shift();
+  }
+
+  /** The times of the last writes to the WAL. It is undefined if they are too few or too old to judge the disk. */
+  recentWritesMs(nowMs: number): readonly number[] | undefined {
+    const isRecent = nowMs - this.#writtenAtMs < recentWrites.timeouts * this.#ports.electionTimeoutMs;
+    return isRecent && this.#writesMs.length === recentWrites.count ? this.#writesMs : undefined;
   }
 
   tick(nowMs: number, idleMs: number): void {
     const { raft, applier, heartbeatMs } = this.#ports;
     if (raft.term !== this.#term) this.#beginTerm(nowMs);
     if (this.#hasHeard) this.#heardAtMs = nowMs;
+    if (this.#writeMsMax > 0) this.#writtenAtMs = nowMs;
     const slices = this.#ports.longWorkSlices();
     if (slices !== this.#longWorkSlices && idleMs > 1.5 * heartbeatMs) this.overworkedAtMs = nowMs;
     this.#longWorkSlices = slices;

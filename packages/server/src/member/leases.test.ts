@@ -27,3 +27,18 @@ test("a lease whose revocation is committed, but not applied here yet, is not re
   for (const applied of waiting) applied(true);
   expect(answers).toEqual([{ refusal: "leaseNotFound" }]);
 });
+
+test("forwarded renewals count as unanswered until the leader gives a result, or none is left", () => {
+  let nowMs = 0;
+  const waiting = [];
+  const forward = { renew: (_id, done) => waiting.push(done) };
+  const leases = new Leases({ clock: { now: () => nowMs }, isLeader: () => false, forward });
+  for (; nowMs < 4; nowMs++) leases.renew(7n, () => {});
+  const results = [{ refusal: "timeout" }, { ttl: 10 }, { refusal: "leaseNotFound" }, { refusal: "timeout" }];
+  const since = results.map((result) => {
+    nowMs++;
+    waiting.shift()(result);
+    return leases.unansweredSinceMs;
+  });
+  expect(since).toEqual([0, 6, 7, undefined]);
+});

@@ -53,7 +53,10 @@ export type TimeToLiveOutcome =
   | { readonly refusal: Refusal };
 
 export class Leases {
+  /** @internal Since when forwarded renewals have waited without any result from the leader. */
+  unansweredSinceMs: number | undefined;
   readonly #ports: LeasePorts;
+  #forwardedCount = 0;
 
   constructor(ports: LeasePorts) {
     this.#ports = ports;
@@ -162,8 +165,14 @@ export class Leases {
   }
 
   #forwardRenew(id: bigint, done: (result: RenewOutcome) => void, options?: RenewOptions): void {
-    const { forward } = this.#ports;
+    const { clock, forward } = this.#ports;
     if (forward === undefined) return done({ refusal: "noLeader" });
-    forward.renew(id, done, options);
+    if (this.#forwardedCount++ === 0) this.unansweredSinceMs = clock.now();
+    const ended = (result: RenewOutcome): void => {
+      if (--this.#forwardedCount === 0) this.unansweredSinceMs = undefined;
+      else if ("ttl" in result || result.refusal === "leaseNotFound") this.unansweredSinceMs = clock.now();
+      done(result);
+    };
+    forward.renew(id, ended, options);
   }
 }

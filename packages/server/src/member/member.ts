@@ -315,6 +315,11 @@ export class Member {
     return this.#database.database.openReads;
   }
 
+  /** @internal See `Waits.recentWritesMs`. */
+  get recentLogWritesMs(): readonly number[] | undefined {
+    return this.#consensus.waits.recentWritesMs(this.clock.now());
+  }
+
   /** @internal Whether a write to the WAL is under way. */
   get isWritingLog(): boolean {
     return this.#parts.wal.isFlushing;

@@ -17,7 +17,15 @@ async function watched(behaviour) {
   let beganMs = performance.now();
   getResponse.mockImplementation(async ({ hostname, pathname }, { timeoutMs }) => {
     const usual = { ms: 5, status: pathname === "/debug/progress" ? 404 : 200, pending: 0, applied: 9, revision: 5 };
-    const { ms, status, pending, applied, revision, text } = {
+    const {
+      ms,
+      status,
+      pending,
+      applied,
+      revision,
+      text,
+      syncMs = 5,
+    } = {
       ...usual,
       ...behaviour(hostname.slice(1), pathname, performance.now() - beganMs),
     };
@@ -26,6 +34,9 @@ async function watched(behaviour) {
     if (text !== undefined) return { status: 200, text };
     const proposals = Object.entries({ pending, applied_total: applied, committed_total: applied });
     const lines = proposals.map(([name, value]) => `etcd_server_proposals_${name} ${value}`);
+    const syncs = Math.floor(performance.now() / syncMs);
+    lines.push(`etcd_disk_wal_fsync_duration_seconds_count ${1e6 + syncs}`);
+    lines.push(`etcd_disk_wal_fsync_duration_seconds_sum ${1000 + (syncs * syncMs) / 1000}`);
     return { status, text: [...lines, `etcd_debugging_mvcc_current_revision ${revision}`].join("\n") };
   });
   const members = ids.map((id) => {
@@ -57,6 +68,8 @@ test.each([
     (id, _, ms) => id === "3" && ms % 1000 < 700 && { ms: 700 - (ms % 1000) },
     ["paused m3"],
   ],
+  ["has a disk that has become slow after a million syncs", (id) => id === "2" && { syncMs: 800 }, ["slowLog m2"]],
+  ["has slow disks alike", () => ({ syncMs: 800 }), []],
   ["was restored from two snapshots", (id) => ({ revision: id === "1" ? 8 : 5 }), ["diverged m1"]],
 ])("a cluster of Go etcd that %s", async (_, behaviour, expected) => {
   const findings = findingsIn(await watched(behaviour), undefined);
