@@ -1,6 +1,6 @@
 import { mkdirSync, mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { tableNames } from "../database.js";
 import { FakeClock } from "../peers/testing/fake-clock.js";
 import { FakeLogger } from "../peers/testing/fake-network.js";
@@ -9,6 +9,7 @@ import { probeLmdb } from "../platform/lmdb/lmdb-probe.js";
 import { BatchWriter } from "../storage/backend/batch.js";
 import { MemoryDisk } from "../storage/memory/memory-disk.js";
 import { CrashCounter } from "./crash-counter.js";
+import { memberEnv, writeFile } from "./testing/memory-member.js";
 
 test("a database is probed after three abrupt ends, and refused as long as it fails the probe", async () => {
   const env = createNodeEnv({ logLevel: "error" });
@@ -57,4 +58,19 @@ test("a count that cannot be read or removed fails neither the start nor the sto
   await counter.starting("member");
   await counter.ended();
   expect(logger.at("warn")).toEqual(Array(2).fill("failed to count the member's starts: EIO"));
+});
+
+test.each([
+  ["3\n", 1],
+  ["damaged 3\n", 0],
+])("a count of %j gives %i probes, and an orderly end removes it", async (text, probes) => {
+  const [memory, probe] = [memberEnv(), vi.fn()];
+  await writeFile(memory, "member/CURRENT", "lmdb-1\n");
+  await writeFile(memory, "member/STARTS", text);
+  const counter = new CrashCounter(memory, probe);
+  await counter.starting("member");
+  const remove = vi.spyOn(memory.disk, "remove");
+  for (let i = 0; i < 2; i++) await counter.ended();
+  expect(probe).toHaveBeenCalledTimes(probes);
+  expect([remove.mock.calls, memory.opened.size]).toEqual([[["member/STARTS"]], 0]);
 });

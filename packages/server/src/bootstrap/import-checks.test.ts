@@ -59,3 +59,28 @@ test("a change in the log may or may not be in the database", () => {
     expect(() => refuseWrongMembers(data({ voters, entries }))).not.toThrow();
   }
 });
+
+test.each([
+  ["a downgrade that the database has already seen", setVersion("3.5.0"), 11],
+  ["a change of members with the bytes of a downgrade", { ...setVersion("3.5.0"), type: EntryType.confChange }, 10],
+  [
+    "another request",
+    { type: EntryType.normal, data: messageBytes(requests, { header: { id: 1n }, put: { key: Uint8Array.of(1) } }) },
+    10,
+  ],
+  ["a malformed request", { type: EntryType.normal, data: Uint8Array.of(0xff) }, 10],
+])("the database's version holds in spite of %s", (_name, entry, index) => {
+  expect(() => refuseOlderCluster({ ...data({ version: "3.6.0", entries: [entry] }), index })).not.toThrow();
+});
+
+test.each([undefined, { voters: [], learners: [] }])(
+  "a snapshot record with the members %j is not compared",
+  (confState) => {
+    expect(() => refuseWrongMembers({ ...data({}), mark: { confState } })).not.toThrow();
+  },
+);
+
+test("a request with the bytes of a removal explains no missing member, and removing another one is no remedy", () => {
+  const entries = [{ ...change(ConfChangeType.removeNode, 2n), type: EntryType.normal }];
+  expect(() => refuseWrongMembers(data({ voters: [1n, 3n], entries }))).toThrow(/2 is absent.*replace this member/);
+});

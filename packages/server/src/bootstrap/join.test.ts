@@ -1,6 +1,7 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Env } from "../env.js";
-import { checkForgotNothing, joinCluster } from "./join.js";
+import { FakeClock } from "../peers/testing/fake-clock.js";
+import { checkForgotNothing, fetchCluster, joinCluster } from "./join.js";
 
 const member = (id: string, isLearner = false) =>
   `{"id":${id.charCodeAt(1)},"peerURLs":["http://${id}:2380"],"name":"${id}","clientURLs":[],"isLearner":${isLearner}}`;
@@ -90,4 +91,57 @@ test("a voter that has served and lost its data has to be added again", () => {
   expect(() => checkForgotNothing(known)).toThrow("remove it and add it again (etcdctl member remove 12;");
   checkForgotNothing({ ...known, isLearner: true });
   checkForgotNothing({ ...known, clientUrls: [] });
+});
+
+test.each([
+  ["3.7.0", false, true],
+  ["3.0.0", false, true],
+  ["3.8.0", false, false],
+  ["4.0.0", false, false],
+  ["not_decided", false, false],
+  ["3.8.0", true, true],
+  ["3.7.0", true, false],
+])("a cluster of version %s (downgrading: %s) can be joined: %s", async (version, isDowngrading, isJoined) => {
+  const { network, logger } = env({ m2: all });
+  const texts = { "/version": `{"etcdcluster" : "${version}"}`, "/downgrade/enabled": `${isDowngrading}\n` };
+  const post = async (request) => {
+    const [response, text] = [await network.post(request), texts[new URL(request.url).pathname]];
+    if (request.method !== "GET" || request.responseBytesMax < response.body.length) throw new Error("refused");
+    return text === undefined ? response : { ...response, body: Buffer.from(text) };
+  };
+  const outcome = await joinCluster({ network: { post }, logger }, configured, options).then(() => "joined", String);
+  expect(outcome).toContain(isJoined ? "joined" : "incompatible with current running cluster");
+});
+
+test.each(["3.10", "10.0"])("one voter with the cluster version %s keeps a member from joining", async (version) => {
+  const voters = [member("m1"), member("m2"), member("m3")];
+  const [fitting, newer] = [env({ m1: voters }), env({ m2: voters }, version)];
+  const post = (request) => fitting.network.post(request).catch(() => newer.network.post(request));
+  await expect(joinCluster({ ...fitting, network: { post } }, configured, options)).rejects.toThrow("incompatible");
+});
+
+test.each([{ status: 503 }, { headers: {} }])("a response with %j describes no cluster", async (fault) => {
+  const post = async (request) => ({ ...(await env({ m1: all }).network.post(request)), ...fault });
+  expect(await fetchCluster({ network: { post } }, ["http://m1:2380"])).toBeUndefined();
+});
+
+test("the other members are asked in the order of their URLs, each with a time limit", async () => {
+  const silent = env({});
+  const post = vi.spyOn(silent.network, "post");
+  await expect(joinCluster(silent, new Map([...configured].reverse()), options)).rejects.toThrow("cannot fetch");
+  expect(post.mock.calls).toMatchObject(
+    ["m1", "m2"].map((name) => [{ url: `http://${name}:2380/members`, timeoutMs: expect.any(Number) }]),
+  );
+});
+
+test.each([
+  ["x3", "joined as x3"],
+  ["x2", "not part of the cluster"],
+  ["x9", "no match found for existing member"],
+])("a member that is listed under another host name is recognised by its address: %s", async (host, expected) => {
+  const dns = { addresses: async (name) => [`192.0.2.${name[1]}`] };
+  const resolving = { ...env({ m2: [...old, member(host)] }), dns, clock: new FakeClock() };
+  expect(
+    await joinCluster(resolving, configured, options).then(({ self }) => `joined as ${self.name}`, String),
+  ).toContain(expected);
 });

@@ -1,8 +1,21 @@
 import type { Entry, HardState } from "@etcd-ts/raft";
-import { expect, test } from "vitest";
+import { EntryType } from "@etcd-ts/raft";
+import { expect, test, vi } from "vitest";
+import { BootstrapError, LostRecordsError } from "../config/bootstrap-error.js";
 import { testEnv, withDirectory } from "../storage/wal/testing/directory.js";
 import { Wal } from "../storage/wal/wal.js";
-import { findMatchingRecord } from "./matching-snapshot-record.js";
+import { DatabaseBehindLogError, findMatchingRecord, OtherLogError } from "./matching-snapshot-record.js";
+import {
+  change,
+  directories,
+  emptyEntries,
+  failWith,
+  logOptions,
+  memberEnv,
+  otherMetadata,
+  ownMetadata,
+  writeLog,
+} from "./testing/memory-member.js";
 
 const env = testEnv();
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
@@ -99,3 +112,106 @@ test("a database without an owner record must know the member once it has applie
     expect(await open(`${root}/wal`, 2, () => false)).toEqual([0, 1, 3]);
     await expect(open(`${root}/wal`, 3, () => false)).rejects.toThrow("which the database does not know");
   }));
+
+const { walDirectory } = directories;
+
+/** Resolves with the index of the chosen record. */
+async function match(log, { index, term = 2, ...more }, memory = memberEnv()) {
+  if (log !== undefined) await writeLog(memory, log);
+  const facts = { applied: { index, term }, knowsMember: () => true, ...more };
+  const { mark, read, check } = await findMatchingRecord(memory, walDirectory, facts);
+  await (await Wal.open(memory, walDirectory, mark, { ...logOptions, read, check })).wal.close();
+  return mark.index;
+}
+
+const restoredLog = { term: 1, entries: [change("addNode", 1n), change("addNode", 2n)], snapshot: { index: 2 } };
+const twoTerms = {
+  entries: emptyEntries(9).map((entry, at) => ({ ...entry, term: at < 5 ? 2 : 3 })),
+  snapshot: { index: 2 },
+};
+const stranger = { index: 1, knowsMember: () => false };
+
+test.each([
+  ["is another member's", {}, { index: 0, owner: otherMetadata }, OtherLogError, "belongs to member 2"],
+  [
+    "names an earlier log of this member",
+    {},
+    { index: 5, owner: Uint8Array.of(...ownMetadata, 24, 1) },
+    OtherLogError,
+    "more than once",
+  ],
+  ["is ahead of the log", {}, { index: 10 }, LostRecordsError, "ends at index 9"],
+  ["was lost after a restore", restoredLog, { index: 0 }, DatabaseBehindLogError, "log begins after"],
+  [
+    "is this member's, but too old",
+    restoredLog,
+    { index: 1, owner: ownMetadata },
+    DatabaseBehindLogError,
+    "log begins after",
+  ],
+  ["is too old, and may be anybody's", restoredLog, { index: 1 }, BootstrapError, "log begins after"],
+  ["was restored without this log", {}, { index: 2, isRestored: true }, BootstrapError, "was restored"],
+  ["has another term", twoTerms, { index: 6 }, BootstrapError, "term 2 in the database and term 3"],
+  [
+    "lacks the member of the snapshot record",
+    { snapshot: { index: 1, learners: [1n] } },
+    stranger,
+    BootstrapError,
+    "does not know",
+  ],
+  [
+    "lacks the learner that an entry adds",
+    { entries: [change("addLearnerNode", 1n)] },
+    stranger,
+    BootstrapError,
+    "does not know",
+  ],
+])("a database is refused if it %s", async (_name, log, database, type, text) => {
+  const error = await match(log, database).catch((thrown) => thrown);
+  expect([error.constructor, error.message]).toEqual([type, expect.stringContaining(text)]);
+});
+
+test.each([
+  ["has the log's term at its index", twoTerms, { index: 5 }, 2],
+  ["was restored with this log", restoredLog, { index: 2, term: 1, isRestored: true }, 2],
+  [
+    "names this log, whichever members it has",
+    { snapshot: { index: 1, voters: [1n] } },
+    { ...stranger, owner: ownMetadata },
+    1,
+  ],
+  ["lacks a member that was only updated", { entries: [change("updateNode", 1n)] }, stranger, 0],
+  [
+    "has applied a request with the bytes of an addition",
+    { entries: [{ ...change("addNode", 1n), type: EntryType.normal }] },
+    stranger,
+    0,
+  ],
+])("a database is accepted if it %s", async (_name, log, database, index) => {
+  expect(await match(log, database)).toBe(index);
+});
+
+test("only an empty database may name another log than one that was never written to", async () => {
+  const memory = memberEnv();
+  await (await Wal.create(memory, walDirectory, ownMetadata, logOptions)).close();
+  expect(await match(undefined, { index: 0, owner: otherMetadata }, memory)).toBe(0);
+  await expect(match(undefined, { index: 1, owner: otherMetadata }, memory)).rejects.toThrow(OtherLogError);
+});
+
+test("a database between two snapshot records starts at the first, in spite of an uncommitted third", async () => {
+  const memory = memberEnv();
+  const wal = await Wal.create(memory, walDirectory, ownMetadata, logOptions);
+  await wal.save(state(9), entries(1, 9));
+  for (const index of [4, 8]) await wal.saveSnapshot({ index, term: 1, confState });
+  await wal.saveReceivedSnapshot({ index: 20, term: 1, confState });
+  await wal.close();
+  expect(await match(undefined, { index: 6, term: 1 }, memory)).toBe(4);
+});
+
+test("a disk error during the search for an earlier record does not make the database count as lost", async () => {
+  const memory = memberEnv();
+  await writeLog(memory, { snapshot: { index: 5 } });
+  const names = await memory.disk.list(walDirectory);
+  memory.disk.list = vi.fn(failWith("EIO")).mockResolvedValueOnce(names);
+  await expect(match(undefined, { index: 0 }, memory)).rejects.toThrow("EIO");
+});
