@@ -52,3 +52,31 @@ test("the name comes from a token that is not the default, or else from --join",
     4,
   );
 });
+
+const rival = { clusterId: "b" };
+const forced = { forceId: "f" };
+
+test.each([
+  ["more founders", member(7, [2, 7], { hasLeader: false }), member(8, [4, 5, 8], rival)],
+  ["as many founders and a leader", member(7, [2, 7]), member(8, [2, 4, 8], { ...rival, hasLeader: false })],
+  ["as many founders, a leader too, and more members", member(7, [2, 4, 7]), member(8, [2, 8], rival)],
+])("of two clusters, it chooses the one with %s", (_, better, worse) => {
+  expect(chooseCluster(seeker, [better, worse])).toEqual([better]);
+  expect(chooseCluster(seeker, [worse, better])).toEqual([better]);
+});
+
+test.each([
+  ["is not listed yet", member(4, [2, 4])],
+  ["has another force id, if each lists the other", member(3, [2, 3], forced)],
+])("the chosen cluster includes a member that %s", (_, other) => {
+  expect(chooseCluster(seeker, [member(2, [2, 3]), other])).toContain(other);
+});
+
+test("half of the founders are too few to accept another list", () => {
+  const oneOfTwo = { ...seeker, founderCount: 2, otherFounders: [urlOf(2)] };
+  expect(chooseCluster(oneOfTwo, [member(2, [2], otherList)])).toEqual([]);
+});
+
+test("a waiting stranger has nothing to do with a founding", () => {
+  expect(isUnrelated(seeker, { kind: "waiting", url: urlOf(7), ...otherList })).toBe(true);
+});

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { objectionToForce } from "./forced-start.js";
-
-const urlOf = (id) => `http://m${id}:1`;
+import { writeLog } from "../bootstrap/testing/memory-member.js";
+import { clearForceSpent, decideOnForce, markForceSpent, objectionToForce } from "./forced-start.js";
+import { joinParts, outcomeAfter, running, urlOf } from "./testing/join-parts.js";
 
 /** Member 1 starts with the flag. `running` has the others' statuses by id. */
 function isForced({ voters, learners = [], running, isLeftOver = false }) {
@@ -43,6 +43,9 @@ test.each([
   ["this member is a learner beside one of three", { voters: [2, 3, 4], learners: [1], running: { 2: {} } }],
   ["only a copy that does not start responds", { voters: three, running: { 2: { claim: { isHeld: true } } } }],
   ["it is left over, and the others are wiped", { voters: three, running: { 2: wiped, 3: wiped }, isLeftOver: true }],
+  ["only the learner of this sole voter responds", { voters: [1], learners: [2], running: { 2: {} } }],
+  ["a quorum would need a member of another cluster", { voters: five, running: { 2: {}, 3: { clusterId: "b" } } }],
+  ["it is left over, and the only other member is wiped", { voters: [1, 2], running: { 2: wiped }, isLeftOver: true }],
 ])("the flag counts when %s", (_, cluster) => {
   expect(isForced(cluster)).toBe(true);
 });
@@ -57,4 +60,43 @@ test("the flag acts only without a quorum, on one member, and once unless most o
       expect([others, isLeftOver, acts]).toEqual([others, isLeftOver, others.every((name) => allowed.includes(name))]);
     }
   }
+});
+
+const decide = (parts, ms = 400) => outcomeAfter(parts, ms, decideOnForce(parts));
+const renamed = { clusterName: "other" };
+
+test.each([
+  ["a stranger has a quorum", true, { 2: running(2, three, renamed) }],
+  ["a stranger is about to have one", true, { 2: { kind: "starting", claim: running(2), ...renamed } }],
+  ["its own cluster has one under another name", false, { 2: running(2, three, { ...renamed, clusterId: "7" }) }],
+  ["a process with another name has the flag too", false, { 2: { kind: "starting", forcing: "x", ...renamed } }],
+  ["a member that only a peer lists completes a quorum", false, { 2: running(2, five), 5: running(5, five) }],
+])("after asking the others, the flag acts if %s: %s", async (_, acts, statuses) => {
+  const parts = joinParts(statuses);
+  await writeLog(parts.env);
+  expect(await decide(parts)).toBe(acts);
+});
+
+test("only a running quorum ends the wait for other members early", async () => {
+  expect(await decide(joinParts({ 2: running(2) }), 50)).toBe(false);
+  expect(await decide(joinParts({ 2: { kind: "starting", forcing: "x" } }), 50)).toBe("pending");
+});
+
+test("the flag acts once, and again after a start without it", async () => {
+  const parts = joinParts({ 2: wiped }, { forceNewCluster: true });
+  await markForceSpent(parts);
+  expect([await parts.env.disk.list("/data"), await decide(parts)]).toEqual([["JOIN.forced"], false]);
+  await clearForceSpent({ ...parts, config: { dataDir: "/data" } });
+  expect(await decide(parts)).toBe(true);
+});
+
+test.each([
+  ["are silent", true, {}],
+  ["include a stranger", true, { 5: running(5, [5], renamed), 6: running(6, [6], renamed) }],
+  ["have a quorum", false, { 5: running(5, [5]) }],
+])("a left-over flag acts beside wiped founders if the higher ordinals %s: %s", async (_, acts, statuses) => {
+  const parts = joinParts({ 0: wiped, 2: wiped, ...statuses }, { forceNewCluster: true });
+  parts.join.target = { kind: "domain", scheme: "http", prefix: "m", domain: "test", port: 1 };
+  await markForceSpent(parts);
+  expect(await decide(parts)).toBe(acts);
 });

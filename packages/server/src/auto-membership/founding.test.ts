@@ -49,3 +49,18 @@ test("a URL at which there were a member's files counts until it is seen empty",
   ];
   expect(survivorUrls(["http://e:1", "http://g:1"], contacts)).toEqual(["http://e:1", "http://c:1", "http://d:1"]);
 });
+
+test("nobody founds if a founder's second URL is that of another founder", () => {
+  expect(nextFoundingStep(a, [{ ...a, peerUrls: [a.url, b.url] }, b]).reason).toContain("a URL of another founder");
+});
+
+test("a silent founder does not hide a completed founding", () => {
+  expect(completedFounding(b, [{ kind: "silent" }, { kind: "member", founding }])).toBe(founding);
+});
+
+test("settings that differ are shown without passwords", () => {
+  const settings = "founders http://u:secret@a:1,http://u:secret@b:1";
+  const { reason } = nextFoundingStep(a, [a, { ...b, settings }]);
+  expect(reason).toMatch(/founders http:\S*a:1,http:\S*b:1, here same/);
+  expect(reason).not.toContain("secret");
+});

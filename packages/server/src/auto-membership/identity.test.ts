@@ -5,7 +5,7 @@ import { gatherFacts } from "./identity-facts.js";
 import { hasMoved } from "./member-move.js";
 import { mismatchesOf, rivalsOf } from "./rivals.js";
 import { latestCommitted } from "./start-check.js";
-import { witnessesIn } from "./witnesses.js";
+import { isForcedApart, witnessesIn } from "./witnesses.js";
 
 const judge = (own, contacts, earlier, situation) =>
   judgeIdentity(gatherFacts(own, contacts, { earlier, ...situation }));
@@ -301,4 +301,75 @@ test.each([
   ["is not in the member table", { ...refusal, id: 4 }, undefined],
 ])("the mismatch that a member reports of a peer that %s", (_, other, setting) => {
   expect(mismatchesOf(self(), [peer(other)])).toEqual(setting === undefined ? [] : [{ memberId: "2", setting }]);
+});
+
+const lostTable = { members: [1n, 2n].map((id) => ({ id, peerUrls: [] })), log: undefined };
+const withLearner = { voters: [1], learners: [2] };
+
+test.each([
+  ["it has lost its table, and a founder was forced", lostTable, [apart], "obsolete"],
+  ["that founder's table has it elsewhere", lostTable, [{ ...apart, url: urlOf(3) }], "current"],
+  [
+    "a forced founder is missing from its table",
+    {
+      members: [
+        { id: 1n, peerUrls: [urlOf(1)] },
+        { id: 3n, peerUrls: [] },
+      ],
+    },
+    [apart],
+    "current",
+  ],
+  [
+    "a forced caller lists the sole voter's URL",
+    { voters: [1] },
+    [{ ...removes, ...caller, forceId: "f", urls: { 2: caller.url, 4: urlOf(1) } }],
+    "current",
+  ],
+  ["only a voter without a leader contradicts a forced peer", {}, [apart, { id: 3, hasLeader: false }], "obsolete"],
+  ["only an unknown caller contradicts a forced peer", {}, [apart, { id: 3, ...caller }], "obsolete"],
+  ["a cluster of the same size has its URL", {}, [{ clusterId: "b" }], "current"],
+  ["the sole voter's learner has all its entries", withLearner, [withLearner], "current"],
+  [
+    "a caller without a leader knows no more than the sole voter",
+    withLearner,
+    [{ ...withLearner, ...caller, hasLeader: false }],
+    "current",
+  ],
+  ["a newer table has it in second place", {}, [{ voters: [2, 1, 3], appliedIndex: 11 }], "current"],
+  ["a newer table does not have it", {}, [{ voters: [2, 3], appliedIndex: 11 }], "current"],
+  ["it advertises another URL", moved, [], "elsewhere"],
+])("at a start, when %s", (_, own, others, kind) => {
+  expect(judge(self(own), others.map(peer), undefined, { isStarting: true }).kind).toBe(kind);
+});
+
+test.each([
+  ["a process that it does not believe claims it", true, { ...removes, ...caller }],
+  ["only a peer without a leader responds", false, { hasLeader: false }],
+])("a reported removal is disputed if %s: %s", (_, mayRun, other) => {
+  const contacts = [{ kind: "silent", url: urlOf(3) }, peer(other)];
+  expect(judge(self(), contacts, undefined, { isRemovalReported: true }).mayRun).toBe(mayRun);
+});
+
+test.each([
+  [2, true],
+  [4, false],
+])("beside a peer that lags, a removal by member %i at the lost leader's URL counts: %s", (id, counts) => {
+  const contacts = [peer({ id: 3 }), peer({ ...removes, id, url: urlOf(2) })];
+  expect(gatherFacts(self(), contacts, { lostLeaderId: 2n }).isRemovedByLeader).toBe(counts);
+});
+
+test("a request to one of a member's two URLs has reached it at its place", () => {
+  const own = self({ members: [{ id: 1n, peerUrls: [urlOf(1), urlOf(8)] }] });
+  expect(gatherFacts(own, [], { recentUrls: [urlOf(8)] }).isReachedAtPlace).toBe(true);
+});
+
+test("the table of a process that is still starting does not withdraw a finding", () => {
+  const found = judge(self({ voters: [1] }), [peer({ clusterId: "b" })]);
+  const contacts = [{ kind: "starting", url: urlOf(2), claim: peer(heir) }];
+  expect(judge(self({ voters: [1] }), contacts, found).kind).toBe("superseded");
+});
+
+test("a missing force id matches any, on either side", () => {
+  expect([isForcedApart({}, apart), isForcedApart(apart, {})]).toEqual([false, false]);
 });

@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { expect, test } from "vitest";
+import { memberEnv, writeFile, writeLog } from "../bootstrap/testing/memory-member.js";
 import { segmentName } from "../storage/wal/names.js";
 import { testEnv, withDirectory } from "../storage/wal/testing/directory.js";
 import { loggedClusterId, memberFiles, setAside } from "./member-files.js";
@@ -53,3 +54,28 @@ test("a --wal-dir without a log is left alone", () =>
     await setAside(env.disk, { dataDir: `${root}/data`, walDir: `${root}/log` });
     expect(readdirSync(`${root}/log`)).toEqual(["notes.txt"]);
   }));
+
+test("the cluster id comes from the log in the data directory", async () => {
+  const memory = memberEnv();
+  await writeLog(memory);
+  expect(await loggedClusterId(memory, { dataDir: "/data" })).toBe(7n);
+});
+
+test("a member's files replace those set aside before, but not while a process uses them", async () => {
+  const { disk } = memberEnv();
+  for (const path of ["member/CURRENT", "set-aside/member/old"]) await writeFile({ disk }, `/data/${path}`);
+  const lock = await disk.lock("/data/member/LOCK");
+  await expect(setAside(disk, { dataDir: "/data" })).rejects.toThrow("in use by another process");
+  expect(await disk.list("/data/set-aside/member")).toEqual(["old"]);
+  await lock.release();
+  await setAside(disk, { dataDir: "/data" });
+  expect(await disk.list("/data/set-aside/member")).toEqual(["CURRENT"]);
+});
+
+test("files whose names only resemble those of a log stay in --wal-dir", async () => {
+  const { disk } = memberEnv();
+  const foreign = [`${segments[0]}.bak`, "report-1.tmp"];
+  for (const name of [...segments, "10.tmp", ...foreign]) await writeFile({ disk }, `/log/${name}`);
+  await setAside(disk, { dataDir: "/data", walDir: "/log//" });
+  expect(await disk.list("/log")).toEqual([...foreign, "set-aside"]);
+});

@@ -3,7 +3,9 @@ import { FakeClock } from "../peers/testing/fake-clock.js";
 import { FakeLogger } from "../peers/testing/fake-network.js";
 import { createNodeEnv } from "../platform/env.js";
 import { memoryEnv } from "../storage/memory/memory-env.js";
+import { readRecord } from "./join-record.js";
 import { Newcomer } from "./newcomer.js";
+import { joinParts, outcomeAfter, running, tableText, urlOf } from "./testing/join-parts.js";
 
 test("a founder waits while a caller without --join lists it, and founds once that caller is gone", async () => {
   const [own, caller] = ["http://one:2380", "http://two:2380"];
@@ -31,4 +33,150 @@ test("a founder waits while a caller without --join lists it, and founds once th
   post.mockRejectedValue(new Error("reset"));
   while (decided.mock.calls.length === 0 && clock.now() < 5000) await clock.advance(100);
   expect(decided.mock.calls).toMatchObject([[{ kind: "founded" }]]);
+});
+
+const founding = { initialCluster: `m1=${urlOf(1)}`, ids: ["1"] };
+const renamed = { clusterName: "other" };
+
+/** A process with the id 1 that is the only founder, unless `flags` says otherwise. It has agreed to an outdated founding. */
+function waiting(statuses, { flags, target, caller, dialler, ...options } = {}) {
+  const parts = joinParts(statuses, { founders: [1], ...flags });
+  parts.join.target = target ?? parts.join.target;
+  if (caller) parts.callers.noteRequest({ senderUrl: urlOf(8), ...caller });
+  if (dialler) {
+    parts.callers.noteDial({ "x-peerurls": urlOf(8) });
+    parts.env.network.post = async ({ method, url, timeoutMs }) => {
+      const isValid = method === "GET" && url === `${urlOf(8)}/members` && timeoutMs > 0;
+      return { status: isValid ? 200 : 404, body: Buffer.from(dialler) };
+    };
+  }
+  const newcomer = new Newcomer(parts, { isEmpty: true, agreed: { id: "1", founding: { ids: [] } }, ...options });
+  const work = newcomer.decide();
+  return {
+    parts,
+    newcomer,
+    work,
+    after: (ms = 300) =>
+      outcomeAfter(
+        parts,
+        ms,
+        work.then(({ kind }) => kind),
+      ),
+  };
+}
+
+test("a founder records its agreement, and founds in a later round", async () => {
+  const { parts, after, work } = waiting({});
+  expect([await after(50), await readRecord(parts.env.disk, "/data")]).toEqual([
+    "pending",
+    { kind: "agreed", id: "1", founding },
+  ]);
+  await after();
+  expect(await work).toEqual({ kind: "founded", founding, hasStarted: false });
+});
+
+test("a late founder follows the founding that another has completed with its id", async () => {
+  const { work } = waiting({ 2: running(2, [2], { founding }) }, { flags: { founders: [1, 2] } });
+  expect(await work).toEqual({ kind: "founded", founding, hasStarted: false });
+});
+
+test.each([
+  ["it has a former member's files", "pending", {}, { isEmpty: false }],
+  ["another process responds at its URL", "pending", { 1: { kind: "unmanaged" } }, {}],
+  ["a stranger calls", "founded", { 8: running(8, [1, 8], renamed) }, { caller: {}, dialler: tableText([1, 8]) }],
+  ["a member without --join dials it and lists it", "pending", {}, { dialler: tableText([1, 8]) }],
+  ["that member does not list it", "founded", {}, { dialler: tableText([8]) }],
+  ["that member gives no list", "founded", {}, { dialler: "nonsense" }],
+  [
+    "that member has been wiped since",
+    "founded",
+    { 8: { kind: "waiting", isEmpty: true } },
+    { dialler: tableText([1, 8]) },
+  ],
+  ["a quarantined member lists its id", "pending", { 8: running(8, [1, 8], { isQuarantined: true }) }, { caller: {} }],
+  [
+    "a waiting process names a member that lists it",
+    "admitted",
+    { 8: { kind: "waiting", isEmpty: true, memberUrl: urlOf(2) }, 2: running(2) },
+    { caller: {} },
+  ],
+  [
+    "a stranger names that member",
+    "founded",
+    { 8: { kind: "waiting", memberUrl: urlOf(2), ...renamed }, 2: running(2) },
+    { caller: renamed },
+  ],
+  ["a member's table leads to one that lists it", "admitted", { 8: running(8, [2, 8]), 2: running(2) }, { caller: {} }],
+])("if %s, a sole founder's decision is %j", async (_, outcome, statuses, options) => {
+  expect(await waiting(statuses, options).after()).toBe(outcome);
+});
+
+test.each([
+  ["agrees", "founded", {}, undefined],
+  ["is silent", "pending", { kind: "silent" }, undefined],
+  ["has another cluster name", "pending", renamed, undefined],
+  ["is listed by a stranger", "pending", {}, running(8, [2, 8], renamed)],
+])("if the second founder %s, the decision is %j", async (_, outcome, more, stranger) => {
+  const statuses = { 8: stranger };
+  const { newcomer, after } = waiting(statuses, { flags: { founders: [1, 2] }, caller: renamed });
+  const agreed = { initialCluster: `m1=${urlOf(1)},m2=${urlOf(2)}`, ids: ["1", "2"] };
+  statuses[2] = { ...newcomer.status, id: "2", name: "m2", peerUrls: [urlOf(2)], agreed, ...more };
+  expect(await after()).toBe(outcome);
+});
+
+test.each([
+  ["is empty", "founded", { kind: "waiting" }],
+  ["is a stranger", "founded", running(5, [5], renamed)],
+  ["runs without --join", "pending", { kind: "unmanaged" }],
+  ["lists its id", "admitted", running(5, [1, 5])],
+])("under a domain, if a higher ordinal %s, the decision is %j", async (_, outcome, status) => {
+  const target = { kind: "domain", scheme: "http", prefix: "m", domain: "test", port: 1 };
+  const flags = { initialAdvertisePeerUrls: [{ text: "http://m-0.test:1" }] };
+  expect(await waiting({ 5: status }, { target, flags }).after()).toBe(outcome);
+});
+
+test.each([
+  ["founds with fewer founders than the size", {}, { size: 3 }, "founded"],
+  [
+    "joins founders that run with another list",
+    { 2: running(2, [1, 2, 3], renamed) },
+    { founders: [1, 2, 3] },
+    "admitted",
+  ],
+  ["never joins one such founder of two", { 2: running(2, [1, 2], renamed) }, { founders: [1, 2] }, "pending"],
+])("a process first listens for its own cluster, and then %s", async (_, statuses, flags, outcome) => {
+  const { after } = waiting(statuses, { flags });
+  expect([await after(650), await after(150)]).toEqual(["pending", outcome]);
+});
+
+test("a holder of files that calls during the last round prevents the founding until it is seen empty", async () => {
+  const statuses = {};
+  const { parts, after } = waiting(statuses, { agreed: { id: "1", founding } });
+  parts.callers.noteRequest({ senderUrl: urlOf(8) });
+  expect(await after(2000)).toBe("pending");
+  statuses[8] = { kind: "waiting", isEmpty: true };
+  expect(await after()).toBe("founded");
+});
+
+test.each([true, false])(
+  "a process applies to members, and announces itself to founders unless it is empty (%s)",
+  async (isEmpty) => {
+    const statuses = { 8: running(8, [8]) };
+    const { parts, after, work } = waiting(statuses, { isEmpty, contacts: [urlOf(8)], flags: { founders: [2] } });
+    await after();
+    expect(Object.fromEntries(parts.exchange.request.mock.calls)).toEqual({
+      [urlOf(2)]: { subjectId: "1", senderUrl: isEmpty ? undefined : urlOf(1) },
+      [urlOf(8)]: { subjectId: "1", applicant: { id: "1", url: urlOf(1), clusterId: "a" } },
+    });
+    statuses[8] = running(8, [1, 8]);
+    await after();
+    expect(await work).toMatchObject({ kind: "admitted", id: "1", mustSetAside: !isEmpty, hasStarted: false });
+  },
+);
+
+test("an id that one member has removed is given up, although another still lists it", async () => {
+  const statuses = { 2: running(2), 3: running(3, [2, 3], { isSubjectRemoved: true }) };
+  const { newcomer, after } = waiting(statuses, { flags: { founders: [2, 3] } });
+  expect(await after(50)).toBe("pending");
+  expect(newcomer.status.id).not.toBe("1");
 });

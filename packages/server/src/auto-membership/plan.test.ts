@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { planStep } from "./plan.js";
+import { planStep, surplusVoters } from "./plan.js";
 
 const [stableMs, deadMs] = [10, 100];
 const states = {
@@ -77,6 +77,12 @@ test.each([
   ["stable dead stable stable stable", 3, { hasOrdinals: true }, "wait"],
   ["stable stable stable absent stable", 3, { hasOrdinals: true }, "remove-surplus m3"],
   ["stable stable dead", 3, { hasOrdinals: true, applicants: [candidate(3, { ordinal: 3 })] }, undefined],
+  ["stable stable learner:stable", 3, spare, "promote m2"],
+  ["stable stable stable learner:stable", 3, { clusterSizeAgeMs: stableMs - 1 }, "wait"],
+  ["stable stable dead learner:stable", 5, {}, "promote m3"],
+  ["stable stable stable dead", 3, { ...spare, hasOrdinals: true }, "remove-surplus m3"],
+  ["stable stable dead stable", 3, { ...spare, hasOrdinals: true }, "add-learner m7"],
+  ["stable stable fresh absent", 3, {}, "remove-surplus m3"],
 ])("%s, size %i, case %#", (members, size, more, expected) => {
   const plan = planStep(situation(members, size, more));
   expect(plan && [plan.kind, plan.subject?.name ?? []].flat().join(" ")).toBe(expected);
@@ -128,4 +134,30 @@ test.each([
   ["unmanaged", "add-learner"],
 ])("with room for two learners, an applicant beside a learner that is %s: %s", (state, kind) => {
   expect(planStep(situation(`stable stable stable learner:${state}`, 5, { ...spare, learnersMax: 2 })).kind).toBe(kind);
+});
+
+test.each([
+  ["one of its two URLs", "stable stable restarting", wiped, { peerUrls: ["other", "url2"] }],
+  ["its name", "stable stable absent learner:stable", {}, { name: "m3", silentMs: stableMs }],
+])("a silent voter is replaced by a successor that has %s", (_, members, more, voter) => {
+  const given = situation(members, 3, more);
+  Object.assign(given.members[2], voter);
+  expect(planStep(given)).toEqual({ kind: "remove-replaced", subject: given.members[2] });
+});
+
+test.each([
+  ["restarting", undefined],
+  ["unmanaged", "learner-limit"],
+])("the limit is reported only if no learner may still be starting: one is %s", (state, code) => {
+  const plan = planStep(situation(`stable stable replica:dead learner:${state}`, 3, { ...spare, learnersMax: 2 }));
+  expect([plan.kind, plan.code]).toEqual(["wait", code]);
+});
+
+test("surplus voters leave in descending order of name and then id, however they are listed", () => {
+  const given = situation("stable stable stable stable stable stable", 3);
+  const named = given.members.map((member, n) => ({ ...member, name: "abczyy"[n] }));
+  for (const members of [named, named.toReversed()]) {
+    expect(surplusVoters({ ...given, members }).map(({ id }) => id)).toEqual([4n, 6n, 5n]);
+  }
+  expect(surplusVoters({ ...given, clusterSize: 7 })).toEqual([]);
 });
