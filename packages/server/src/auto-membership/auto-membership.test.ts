@@ -8,7 +8,16 @@ import { WalError } from "../storage/wal/errors.js";
 import { AutoMembership } from "./auto-membership.js";
 import { StatusExchange } from "./exchange.js";
 import { readRecord, writeRecord } from "./join-record.js";
-import { hangs, joinParts, openedMember, outcomeAfter, running, tableText, urlOf } from "./testing/join-parts.js";
+import {
+  askedHosts,
+  hangs,
+  joinParts,
+  openedMember,
+  outcomeAfter,
+  running,
+  tableText,
+  urlOf,
+} from "./testing/join-parts.js";
 
 const metrics = new MemberMetrics({ extensive: false });
 
@@ -16,7 +25,7 @@ const metrics = new MemberMetrics({ extensive: false });
  * Starts a process with `--join`. `log` is false or has the options of its log, and `files` are others in `member`.
  * The first attempt to open its member fails with `error`.
  */
-async function start({ statuses = {}, flags, log = {}, files = [], record, error, prepare } = {}) {
+async function start({ statuses = {}, flags, log = {}, files = [], record, error, prepare, voters } = {}) {
   const parts = joinParts(statuses, { initialClusterToken: "", ...flags });
   const { env, config, history } = parts;
   const spies = [
@@ -32,7 +41,7 @@ async function start({ statuses = {}, flags, log = {}, files = [], record, error
   for (const name of files) await writeFile(env, `/data/member/${name}`);
   if (record) await writeRecord(env.disk, "/data", record);
   await prepare?.(env);
-  const opened = openedMember(parts);
+  const opened = openedMember(parts, { voters });
   const ports = {
     listenUrls: [urlOf(1)],
     assemble: vi.fn(async () => opened),
@@ -50,7 +59,7 @@ async function start({ statuses = {}, flags, log = {}, files = [], record, error
     return respond.mock.calls[0];
   };
   return {
-    ...{ auto, env, ports, listener, opened },
+    ...{ auto, parts, env, ports, listener, opened },
     status: () => get("/members/join")[0],
     /** Resolves with "opened", an error's text, or the reason that the peer port gives for having no member. */
     async after(ms = 400) {
@@ -90,6 +99,8 @@ test.each([
   const { after, status, env, ports, recorded, forceId, opened } = await start({ ...given, statuses });
   expect([await after(), status().isEmpty]).toEqual(["waiting-to-join", false]);
   expect(await env.disk.list("/data")).not.toContain("set-aside");
+  // A new id can have no copy, so it starts without a check.
+  statuses[1] = { kind: "starting", claim: running(1) };
   const memberId = BigInt(`0x${status().id}`);
   statuses[2] = running(2, [], { members: `[{"id":${memberId},"peerURLs":["${urlOf(1)}"]}]`, forceId: "f" });
   expect(await after()).toBe("opened");
@@ -165,7 +176,7 @@ test.each([
   ["completes an interrupted first start", { log: false, record: founded, flags: unsafe }, 1],
   ["restarts", { record: { ...founded, hasStarted: true } }, 0],
 ])("a founder that %s uses its recorded founding", async (_, given, restores) => {
-  const { after, ports, status, recorded } = await start(given);
+  const { after, ports, status, recorded, opened } = await start(given);
   expect([await after(), status().founding, await recorded()]).toEqual([
     "opened",
     founding,
@@ -174,6 +185,7 @@ test.each([
   const config = { initialCluster: founding.initialCluster, initialClusterState: "new", initialClusterToken: "b-c" };
   expect(ports.assemble.mock.lastCall[1]).toMatchObject(config);
   expect(ports.restore).toHaveBeenCalledTimes(restores);
+  expect(opened.member.autoMembership().steps).toMatchObject(Array(restores).fill({ step: "found" }));
 });
 
 test("a copy of an interrupted first start waits beside its original, and moves no files twice", async () => {
@@ -223,4 +235,61 @@ test.each([
   for (const call of calls) auto[call]();
   await after(50);
   expect(ports.removed).toHaveBeenCalledTimes(stops);
+});
+
+test("an admission that was interrupted sets the former member's files aside at the next start", async () => {
+  const { after, env } = await start({ record: admitted });
+  expect([await after(), await env.disk.list("/data")]).toEqual(["opened", ["JOIN", "set-aside"]]);
+});
+
+test("a removal that a peer confirms stays recorded", async () => {
+  const { after, recorded } = await start({
+    record: reported,
+    statuses: { 2: running(2, [2], { isSubjectRemoved: true }) },
+  });
+  expect([await after(), (await recorded()).finding]).toEqual([
+    "waiting-to-join",
+    expect.stringContaining("permanently removed"),
+  ]);
+});
+
+test.each([undefined, { ...admitted, hasStarted: true }])(
+  "an empty process joins under a new id, and then calls the members that have admitted it (%#)",
+  async (record) => {
+    const statuses = {};
+    const { auto, parts, after, status } = await start({
+      log: false,
+      record,
+      statuses,
+      voters: [],
+      flags: { restoreFrom: "/backups" },
+    });
+    expect([await after(), status().id === admitted.id]).toEqual(["waiting-to-join", false]);
+    for (const call of ["start", "noteRemoval", "stop"]) expect(() => auto[call]()).not.toThrow();
+    statuses[2] = running(2, [], { members: `[{"id":${BigInt(`0x${status().id}`)},"peerURLs":["${urlOf(8)}"]}]` });
+    expect(await after()).toBe("opened");
+    auto.start();
+    expect(askedHosts(parts)).toContain(8);
+  },
+);
+
+test("a founder reports its founding while it restores, and starts without a force id", async () => {
+  const statuses = {};
+  const { after, status, ports, forceId } = await start({
+    log: false,
+    record: { kind: "agreed", id: "b", founding },
+    statuses,
+  });
+  await after();
+  ports.restore.mockImplementation(() => status());
+  statuses[2] = { kind: "starting", founding };
+  expect([await after(), await forceId()]).toEqual(["opened", ""]);
+  expect(ports.restore).toHaveReturnedWith({ kind: "starting", founding });
+});
+
+test("a long election timeout prolongs the wait, in rounds of a quarter of the stable time", async () => {
+  const { after, parts } = await start({ statuses: { 3: hangs }, flags: { electionMs: 3000 } });
+  expect(await after(5950)).toBe("starting");
+  expect(parts.exchange.request.mock.calls.filter(([url]) => url === urlOf(2))).toHaveLength(60);
+  expect(await after(100)).toBe("opened");
 });

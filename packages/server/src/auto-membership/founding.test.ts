@@ -59,8 +59,8 @@ test("a silent founder does not hide a completed founding", () => {
 });
 
 test("settings that differ are shown without passwords", () => {
-  const settings = "founders http://u:secret@a:1,http://u:secret@b:1";
+  const settings = "founders http://u:secret@a:1,http://u:secret@b:1,unix://u:secret@c:1";
   const { reason } = nextFoundingStep(a, [a, { ...b, settings }]);
-  expect(reason).toMatch(/founders http:\S*a:1,http:\S*b:1, here same/);
+  expect(reason).toMatch(/founders http:\S*a:1,http:\S*b:1,unix:\S*c:1, here same/);
   expect(reason).not.toContain("secret");
 });

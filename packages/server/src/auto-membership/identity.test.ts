@@ -5,7 +5,7 @@ import { gatherFacts } from "./identity-facts.js";
 import { hasMoved } from "./member-move.js";
 import { mismatchesOf, rivalsOf } from "./rivals.js";
 import { latestCommitted } from "./start-check.js";
-import { isForcedApart, witnessesIn } from "./witnesses.js";
+import { isForcedApart, vouches, witnessesIn } from "./witnesses.js";
 
 const judge = (own, contacts, earlier, situation) =>
   judgeIdentity(gatherFacts(own, contacts, { earlier, ...situation }));
@@ -372,4 +372,15 @@ test("the table of a process that is still starting does not withdraw a finding"
 
 test("a missing force id matches any, on either side", () => {
   expect([isForcedApart({}, apart), isForcedApart(apart, {})]).toEqual([false, false]);
+});
+
+test("a caller at an unknown URL does not vouch for a member", () => {
+  expect(witnessesIn(self(), [peer(), peer(caller)]).map(vouches)).toEqual([true, false]);
+});
+
+test("a mismatch counts at any URL of a peer, and not at the member's own", () => {
+  const own = self();
+  own.members[1].peerUrls.push(urlOf(8));
+  const contacts = [peer({ ...refusal, id: 1 }), { kind: "unmanaged", url: urlOf(2) }, peer({ ...refusal, id: 8 })];
+  expect(mismatchesOf(own, contacts)).toEqual([{ memberId: "2", setting: "join-token" }]);
 });

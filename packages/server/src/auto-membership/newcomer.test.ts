@@ -5,7 +5,7 @@ import { createNodeEnv } from "../platform/env.js";
 import { memoryEnv } from "../storage/memory/memory-env.js";
 import { readRecord } from "./join-record.js";
 import { Newcomer } from "./newcomer.js";
-import { joinParts, outcomeAfter, running, tableText, urlOf } from "./testing/join-parts.js";
+import { askedHosts, joinParts, outcomeAfter, running, tableText, urlOf } from "./testing/join-parts.js";
 
 test("a founder waits while a caller without --join lists it, and founds once that caller is gone", async () => {
   const [own, caller] = ["http://one:2380", "http://two:2380"];
@@ -45,8 +45,8 @@ function waiting(statuses, { flags, target, caller, dialler, ...options } = {}) 
   if (caller) parts.callers.noteRequest({ senderUrl: urlOf(8), ...caller });
   if (dialler) {
     parts.callers.noteDial({ "x-peerurls": urlOf(8) });
-    parts.env.network.post = async ({ method, url, timeoutMs }) => {
-      const isValid = method === "GET" && url === `${urlOf(8)}/members` && timeoutMs > 0;
+    parts.env.network.post = async ({ method, url, timeoutMs, responseBytesMax }) => {
+      const isValid = method === "GET" && url === `${urlOf(8)}/members` && timeoutMs > 0 && responseBytesMax > 4096;
       return { status: isValid ? 200 : 404, body: Buffer.from(dialler) };
     };
   }
@@ -179,4 +179,23 @@ test("an id that one member has removed is given up, although another still list
   const { newcomer, after } = waiting(statuses, { flags: { founders: [2, 3] } });
   expect(await after(50)).toBe("pending");
   expect(newcomer.status.id).not.toBe("1");
+});
+
+test.each([
+  ["f", "admitted"],
+  [undefined, "pending"],
+])(
+  "a former member joins its forced and renamed cluster only if that has removed it (%s)",
+  async (forceId, outcome) => {
+    const statuses = { 8: running(8, [1, 8], { ...renamed, forceId: "f" }) };
+    expect(
+      await waiting(statuses, { isEmpty: false, formerClusterId: 0xan, forceId, contacts: [urlOf(8)] }).after(),
+    ).toBe(outcome);
+  },
+);
+
+test("a process agrees to nothing while a founder is silent, and asks at most 32 URLs", async () => {
+  const contacts = Array.from({ length: 40 }, (_, at) => urlOf(10 + at));
+  const { parts, after } = waiting({}, { flags: { founders: [1, 2] }, contacts });
+  expect([await after(), await parts.env.disk.list("/data"), askedHosts(parts).length]).toEqual(["pending", [], 32]);
 });

@@ -88,3 +88,26 @@ test("under a domain, the founders are the ordinals below the size", async () =>
   leader.parts.join.target = { kind: "domain", scheme: "http", prefix: "m", domain: "test", port: 1 };
   expect((await observe(leader)).members.map(({ isFounder }) => isFounder)).toEqual([false, true, false]);
 });
+
+test("a removal and a new application that arrive during a round are not lost", async () => {
+  const { parts, opened, member, raft } = leading({ 3: applying(3, { id: "5", peerUrls: [urlOf(3), urlOf(8)] }) });
+  const observer = new Observer(parts, opened, 6);
+  observer.noteApplicant({ id: "4", url: urlOf(3) });
+  const round = observer.poll();
+  observer.noteApplicant({ id: "5", url: urlOf(3) });
+  member.membership.members().pop();
+  raft.progress.pop();
+  await round;
+  expect(observer.situation().applicants).toEqual([]);
+  await observer.poll();
+  expect(observer.situation()).toMatchObject({
+    members: [{ id: 1n }, { id: 2n }],
+    applicants: [{ id: 5n, isFounder: true }],
+  });
+});
+
+test("the leader counts under its configured name", async () => {
+  const leader = leading({});
+  leader.parts.config.name = "renamed";
+  expect((await observe(leader)).members[0].name).toBe("renamed");
+});

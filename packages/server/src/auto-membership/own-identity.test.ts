@@ -82,3 +82,7 @@ test.each([
   Object.assign(opened.member, { appliedIndex: 4, appliedTerm: 3 }, state);
   expect(claimOf(parts, opened)).toMatchObject(claim);
 });
+
+test("only an entry that adds the member as a voter gives it a stored URL", () => {
+  expect(storedUrlsOf(identity({ voters: [2], entries: [adding(1n, { isLearner: true })] }))).toEqual([]);
+});

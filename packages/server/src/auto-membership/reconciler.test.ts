@@ -135,3 +135,22 @@ test.each([
   expect(leader.parts.steps.record).toHaveBeenCalledTimes(steps);
   expect(leader.withdraw).toHaveBeenCalledTimes(withdrawals);
 });
+
+test("observations still count after two request timeouts", async () => {
+  const { member, proposedAfter } = reconciling();
+  member.linearizableRead.mockImplementation((done) => member.clock.setTimer(1000, done));
+  expect(await proposedAfter(1300)).toHaveLength(1);
+});
+
+test("a stop during a round ends that round and all later ones", async () => {
+  const { parts, opened, member, reconciler, proposedAfter } = reconciling();
+  expect(() => new Reconciler(parts, opened).stop()).not.toThrow();
+  await proposedAfter(250);
+  const refresh = vi.spyOn(parts.size, "refresh");
+  parts.exchange.request.mockImplementationOnce(async () => {
+    reconciler.stop();
+    return running(2);
+  });
+  expect(await proposedAfter(500)).toEqual([]);
+  expect([refresh.mock.calls.length, member.linearizableRead.mock.calls.length]).toEqual([1, 0]);
+});

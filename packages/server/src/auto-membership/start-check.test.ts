@@ -107,3 +107,19 @@ test.each([
   await after(50);
   expect(opened.peers.requireOfCandidates.mock.calls).toEqual([[{ index: 30, term: 6 }]]);
 });
+
+test("a member that is vouched for still waits for each of its own URLs", async () => {
+  const parts = joinParts({ 2: running(2), 8: hangs });
+  const opened = openedMember(parts);
+  opened.member.membership.member(1n).peerUrls.push(urlOf(8));
+  expect(await outcomeAfter(parts, 50, checkAtStart(parts, opened))).toBe("pending");
+  expect(parts.exchange.request).toHaveBeenCalledWith(urlOf(2), { subjectId: "1", senderUrl: urlOf(1) });
+});
+
+test.each([admitted, { kind: "superseded", url: urlOf(2), clusterId: "b" }])(
+  "a start without a new finding does not write the record $kind again",
+  async (record) => {
+    const { after, recorded } = checking({ 2: running(2) }, { record });
+    expect([await after(50), await recorded()]).toEqual(["starts", undefined]);
+  },
+);

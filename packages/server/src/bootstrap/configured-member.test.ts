@@ -12,8 +12,8 @@ test("the volume of another member is refused, and the first advice is to use th
 });
 
 test.each([
-  ["only the name is another member's", 1n, { initialAdvertisePeerUrls: [{ text: "http://m1:2380" }] }],
-  ["only the URL is another member's", 1n, { name: "m1" }],
+  ["only the name is another member's", 1n, { initialAdvertisePeerUrls: [{ text: "http://new:2380" }] }],
+  ["only the URL is another member's", 1n, { name: "new" }],
   ["the member is forced", 1n, { forceNewCluster: true }],
   ["the database does not list the log's member yet", 3n, {}],
 ])("a volume is accepted if %s", (_, memberId, flags) => {

@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import type { Env } from "../env.js";
 import { FakeClock } from "../peers/testing/fake-clock.js";
-import { checkForgotNothing, fetchCluster, joinCluster } from "./join.js";
+import { checkForgotNothing, checkNotBootstrapped, fetchCluster, fetchClusters, joinCluster } from "./join.js";
 
 const member = (id: string, isLearner = false) =>
   `{"id":${id.charCodeAt(1)},"peerURLs":["http://${id}:2380"],"name":"${id}","clientURLs":[],"isLearner":${isLearner}}`;
@@ -144,4 +144,12 @@ test.each([
   expect(
     await joinCluster(resolving, configured, options).then(({ self }) => `joined as ${self.name}`, String),
   ).toContain(expected);
+});
+
+test("a founder that the others list may start if it has never served, and waits only briefly for them", async () => {
+  const founders = env({ m2: all });
+  const post = vi.spyOn(founders.network, "post");
+  const [{ members }] = await fetchClusters(founders, ["http://m2:2380"]);
+  await expect(checkNotBootstrapped(founders, members[2], configured)).resolves.toBeUndefined();
+  for (const [{ timeoutMs }] of post.mock.calls) expect(timeoutMs).toBeLessThanOrEqual(2000);
 });

@@ -215,3 +215,12 @@ test("a disk error during the search for an earlier record does not make the dat
   memory.disk.list = vi.fn(failWith("EIO")).mockResolvedValueOnce(names);
   await expect(match(undefined, { index: 0 }, memory)).rejects.toThrow("EIO");
 });
+
+test("a hard state in any segment shows that another member's log has been in use", async () => {
+  const memory = memberEnv();
+  const wal = await Wal.create(memory, walDirectory, ownMetadata, logOptions);
+  await wal.save(undefined, [{ index: 1, term: 1, type: 0, data: new Uint8Array(8192) }]);
+  await wal.save(state(2), entries(2, 2));
+  await wal.close();
+  await expect(match(undefined, { index: 0, owner: otherMetadata }, memory)).rejects.toThrow(OtherLogError);
+});

@@ -52,3 +52,9 @@ test("a log that cannot be opened is not passed over", async () => {
   env.disk.open = failWith("EACCES");
   await expect(refuseMisplacedLog(env, config)).rejects.toThrow("EACCES");
 });
+
+test("a log with a second segment is not as a restore leaves it", async () => {
+  const env = memberEnv();
+  await writeLog(env, { ...restored, entries: [{ type: 0, data: new Uint8Array(8192) }] });
+  await expect(refuseMisplacedLog(env, config)).resolves.toBeUndefined();
+});

@@ -130,3 +130,14 @@ test("nothing is restored while another process holds the lock, or after that on
 test("a time before the first backup is refused", async () => {
   await expect(founder().restore({ restoreTime: "2026-01-01T00:00:00Z" })).rejects.toThrow("2026-01-01T00:00:00");
 });
+
+test("the backups are opened with --restore-identity-file", async () => {
+  const { dataDir, restore } = founder();
+  await expect(restore({ restoreIdentityFile: `${dataDir}/missing.key` })).rejects.toThrow("missing.key");
+});
+
+test("a --wal-dir inside the member's directory is built with it, however the path is written", async () => {
+  const { env, restore } = founder();
+  await restore({ dataDir: "data", walDir: "./data/member/logs/wal" });
+  expect(await Wal.exists(env.disk, "data/member/logs/wal")).toBe(true);
+});
