@@ -1,9 +1,6 @@
-import { messageBytes } from "@etcd-ts/api";
-import { encodeConfChange, sizeConfChange } from "@etcd-ts/api/raftpb";
 import { EntryType } from "@etcd-ts/raft";
-import { addMemberChange } from "@etcd-ts/store";
 import { expect, test } from "vitest";
-import { change } from "../bootstrap/testing/memory-member.js";
+import { adding, change } from "../bootstrap/testing/memory-member.js";
 import { claimOf, isSoleVoter, ownIdentity, requestOf, storedUrlsOf } from "./own-identity.js";
 import { joinParts, openedMember, urlOf } from "./testing/join-parts.js";
 
@@ -11,14 +8,6 @@ const parts = joinParts({}, { founders: [9] });
 const firstPeers = new Map([1n, 7n].map((id) => [id, [urlOf(id)]]));
 const admitted = [1n, 8n].map((id) => ({ id, peerUrls: [urlOf(id)] }));
 const identity = (files, table = []) => ownIdentity(parts, { ...openedMember(parts, files), firstPeers }, table);
-
-function adding(id, { isLearner = false } = {}) {
-  const addition = addMemberChange({ id, isLearner, name: "", peerUrls: [urlOf(id)], clientUrls: [] });
-  return {
-    type: EntryType.confChange,
-    data: messageBytes({ size: sizeConfChange, encode: encodeConfChange }, addition),
-  };
-}
 
 test.each([
   ["a logged voter", adding(4n), 10, [1n, 2n, 4n], [3n]],

@@ -14,6 +14,7 @@ test("the volume of another member is refused, and the first advice is to use th
 test.each([
   ["only the name is another member's", 1n, { initialAdvertisePeerUrls: [{ text: "http://new:2380" }] }],
   ["only the URL is another member's", 1n, { name: "new" }],
+  ["name and URL are the member's own", 2n, {}],
   ["the member is forced", 1n, { forceNewCluster: true }],
   ["the database does not list the log's member yet", 3n, {}],
 ])("a volume is accepted if %s", (_, memberId, flags) => {

@@ -1,5 +1,6 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { Repository } from "@etcd-ts/backup";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { tableNames } from "../database.js";
 import { Wal } from "../storage/wal/wal.js";
@@ -131,9 +132,12 @@ test("a time before the first backup is refused", async () => {
   await expect(founder().restore({ restoreTime: "2026-01-01T00:00:00Z" })).rejects.toThrow("2026-01-01T00:00:00");
 });
 
-test("the backups are opened with --restore-identity-file", async () => {
+test("the backups are opened with --restore-identity-file, and unpacked on the data disk", async () => {
   const { dataDir, restore } = founder();
-  await expect(restore({ restoreIdentityFile: `${dataDir}/missing.key` })).rejects.toThrow("missing.key");
+  const use = vi.spyOn(Repository, "use").mockResolvedValue();
+  onTestFinished(() => use.mockRestore());
+  await restore({ restoreIdentityFile: "backup.key" });
+  expect(use.mock.lastCall[1]).toEqual({ identityFile: "backup.key", scratchParent: `${dataDir}/restoring` });
 });
 
 test("a --wal-dir inside the member's directory is built with it, however the path is written", async () => {

@@ -2,7 +2,7 @@ import { bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
 import { Membership, MemoryBackend, readApplied } from "@etcd-ts/store";
 import { expect, test } from "vitest";
 import type { MemberState } from "../member/member-parts.js";
-import { followClusterVersion } from "./restore-state.js";
+import { followClusterVersion, refuseNewerData } from "./restore-state.js";
 
 const key = bytesFromLatin1("storageVersion");
 
@@ -22,4 +22,17 @@ test.each([
   followClusterVersion(backend, { machine: { applied: { index: 5, term: 2 } }, membership } as MemberState);
   expect(latin1FromBytes(backend.get("meta", key) ?? key)).toBe(marked);
   expect(readApplied(backend)).toMatchObject({ index: 5, term: 2 });
+});
+
+test.each([
+  ["3.7.0", "3.7.0", undefined],
+  [undefined, undefined, undefined],
+  ["3.8.0", "3.7.0", "is not supported"],
+  ["3.7.0", "3.8.0", "invalid downgrade"],
+])("only newer data are refused: marked %s, cluster version %s", (marked, clusterVersion, message) => {
+  const backend = new MemoryBackend();
+  if (marked !== undefined) backend.put("meta", key, bytesFromLatin1(marked));
+  const check = () => refuseNewerData(backend, { clusterVersion: () => clusterVersion });
+  if (message === undefined) expect(check).not.toThrow();
+  else expect(check).toThrow(message);
 });

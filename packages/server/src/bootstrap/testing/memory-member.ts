@@ -5,7 +5,7 @@ import { encodeKeyValue, sizeKeyValue } from "@etcd-ts/api/mvccpb";
 import { encodeConfChange, sizeConfChange } from "@etcd-ts/api/raftpb";
 import { layOutImage, writeImage } from "@etcd-ts/bbolt";
 import { ConfChangeType, EntryType, emptyConfState } from "@etcd-ts/raft";
-import { encodeRevisionKey, runToEnd } from "@etcd-ts/store";
+import { addMemberChange, encodeRevisionKey, runToEnd } from "@etcd-ts/store";
 import { configFromFlags } from "../../config/load-config.js";
 import { tableNames } from "../../database.js";
 import { DiskError } from "../../env.js";
@@ -75,6 +75,15 @@ export async function writeFile({ disk }, path, content = "") {
 export function change(type, nodeId) {
   const data = messageBytes({ size: sizeConfChange, encode: encodeConfChange }, { type: ConfChangeType[type], nodeId });
   return { type: EntryType.confChange, data };
+}
+
+/** An entry that adds a member together with its peer URL. */
+export function adding(id, { isLearner = false } = {}) {
+  const addition = addMemberChange({ id, isLearner, name: "", peerUrls: [`http://m${id}:1`], clientUrls: [] });
+  return {
+    type: EntryType.confChange,
+    data: messageBytes({ size: sizeConfChange, encode: encodeConfChange }, addition),
+  };
 }
 
 export function emptyEntries(count) {
