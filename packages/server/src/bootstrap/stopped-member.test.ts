@@ -93,3 +93,9 @@ test.each([
 test("a check is of our database, even beside a later one of Go's", async () => {
   await expect(checkStoppedMember(await envWith({ ours: 3, go: 10 }), { config: defaults })).resolves.toBeUndefined();
 });
+
+test("the image is closed after its use", async () => {
+  const stopped = { config: defaults, scratchDirectory: "" };
+  const close = await withStoppedMember(await envWith({ ours: 3 }), stopped, async (image) => vi.spyOn(image, "close"));
+  expect(close).toHaveBeenCalledOnce();
+});

@@ -1,0 +1,106 @@
+import { MessageType } from "@etcd-ts/raft";
+import { expect, test, vi } from "vitest";
+import { MemberMetrics } from "../metrics/member-metrics.js";
+import { DatabaseFileError } from "../storage/backend/database-file-error.js";
+import { WalError } from "../storage/wal/errors.js";
+import { openMember } from "./bootstrap.js";
+import {
+  adding,
+  defaults,
+  emptyEntries,
+  failWith,
+  logOptions,
+  member,
+  memberEnv,
+  writeLog,
+} from "./testing/memory-member.js";
+
+/** Starts member 1, which applies the entries. */
+async function started(entries, flags, checkDatabase) {
+  const env = { ...memberEnv(), process: {} };
+  env.random.integer = () => 0;
+  await writeLog(env, { entries });
+  const failed = vi.fn();
+  const options = { metrics: new MemberMetrics({ extensive: false }), limits: logOptions, failed, checkDatabase };
+  const opened = await openMember(env, { ...defaults, ...flags }, options);
+  opened.member.start();
+  await env.clock.advance(10);
+  const namesAfterStop = async () => {
+    await Promise.all([opened.member.stop(), env.clock.advance(100)]);
+    await opened.lock.release();
+    return env.disk.list(member);
+  };
+  return { env, opened, failed, namesAfterStop };
+}
+
+const asVoter = [adding(2n), adding(1n)];
+const asLearner = [adding(2n), adding(1n, { isLearner: true })];
+
+test.each([
+  ["has a peer", true, asVoter],
+  ["is alone", false, [adding(1n)]],
+])("a member that %s records the end of its log when it stops: %s", async (_, isRecorded, entries) => {
+  const { namesAfterStop } = await started(entries);
+  expect((await namesAfterStop()).includes("WAL_END")).toBe(isRecorded);
+});
+
+test.each([
+  ["a voter", true, asVoter, {}, "--unsafe-rejoin"],
+  ["a learner", false, asLearner, {}, "--learner"],
+  ["a learner with --join", true, asLearner, { join: {} }, "--unsafe-rejoin"],
+  ["a replica that does not know itself yet", false, [adding(2n)], { replica: true }, "--replica"],
+])(
+  "%s stops if it lacks entries that it has acknowledged, and stays out for good: %s",
+  async (_, staysOut, entries, flags, advice) => {
+    const { env, opened, failed, namesAfterStop } = await started(entries, flags);
+    opened.member.receive({ type: MessageType.heartbeat, from: 2n, to: 1n, term: 2, commit: 20, entries: [] });
+    await env.clock.advance(10);
+    expect(failed.mock.calls).toMatchObject([[{ message: expect.stringContaining(advice) }]]);
+    expect((await namesAfterStop()).includes("WAL_LOST")).toBe(staysOut);
+  },
+);
+
+test("a member that runs without its database records a loss too", async () => {
+  const damage = new DatabaseFileError("data.mdb", "is damaged");
+  const { env, opened, namesAfterStop } = await started(asVoter, {}, () => Promise.reject(damage));
+  opened.member.receive({ type: MessageType.heartbeat, from: 2n, to: 1n, term: 2, commit: 20, entries: [] });
+  await env.clock.advance(10);
+  expect(await namesAfterStop()).toContain("WAL_LOST");
+});
+
+/** Member 2 leads term 3, and sends the entry at `index`. */
+function append(index) {
+  const entries = [{ ...emptyEntries(1)[0], index, term: 3 }];
+  return { type: MessageType.app, from: 2n, to: 1n, term: 3, index: index - 1, logTerm: 2, commit: index, entries };
+}
+
+test("a member whose committed entry a leader contradicts stops without a record, so that its writes can be saved", async () => {
+  const { env, opened, failed, namesAfterStop } = await started(asVoter);
+  opened.member.receive(append(2));
+  await env.clock.advance(10);
+  expect(failed.mock.calls).toMatchObject([[{ message: expect.stringContaining("Save them") }]]);
+  expect(await namesAfterStop()).not.toContain("WAL_LOST");
+});
+
+test.each([
+  ["truncated", true],
+  ["removed", false],
+])("a member whose log is %s stops, and records where it had ended: %s", async (code, isRecorded) => {
+  const { env, opened, failed, namesAfterStop } = await started(asVoter);
+  const error = new WalError(code, code, "wal");
+  const fail = () => {
+    throw error;
+  };
+  for (const file of env.opened) Object.assign(file, { writeAndSync: async () => fail(), writeAndSyncNow: fail });
+  opened.member.receive(append(3));
+  await env.clock.advance(10);
+  expect(failed.mock.lastCall[0]).toBe(error);
+  expect((await namesAfterStop()).includes("WAL_END")).toBe(isRecorded);
+});
+
+test("a member stops if its database cannot commit", async () => {
+  const { env, failed } = await started(asVoter);
+  (await env.openDatabase(`${member}/lmdb-1`)).commit = failWith("EIO");
+  await env.clock.advance(2000);
+  expect(failed.mock.lastCall).toMatchObject([{ code: "EIO" }]);
+});
