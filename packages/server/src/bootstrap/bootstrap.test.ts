@@ -2,6 +2,7 @@ import { MessageType } from "@etcd-ts/raft";
 import { expect, test, vi } from "vitest";
 import { MemberMetrics } from "../metrics/member-metrics.js";
 import { DatabaseFileError } from "../storage/backend/database-file-error.js";
+import { DatabaseDamagedError } from "../storage/checksums/damage.js";
 import { WalError } from "../storage/wal/errors.js";
 import { openMember } from "./bootstrap.js";
 import {
@@ -12,6 +13,7 @@ import {
   logOptions,
   member,
   memberEnv,
+  writeDatabase,
   writeLog,
 } from "./testing/memory-member.js";
 
@@ -103,4 +105,23 @@ test("a member stops if its database cannot commit", async () => {
   (await env.openDatabase(`${member}/lmdb-1`)).commit = failWith("EIO");
   await env.clock.advance(2000);
   expect(failed.mock.lastCall).toMatchObject([{ code: "EIO" }]);
+});
+
+test.each([
+  ["has a peer to repair it", false, asVoter],
+  ["is alone", true, [adding(1n)]],
+])("damage that a commit finds stops a member that %s: %s", async (_, stops, entries) => {
+  const { env, failed } = await started(entries);
+  const commit = vi.spyOn(await env.openDatabase(`${member}/lmdb-1`), "commit");
+  commit.mockRejectedValue(new DatabaseDamagedError("data.mdb", "a block is wrong"));
+  await env.clock.advance(2000);
+  expect([commit.mock.calls.length, failed.mock.calls.length > 0]).toEqual([1, stops]);
+});
+
+test("a start that is refused releases the data directory", async () => {
+  const env = { ...memberEnv(), process: {} };
+  await writeDatabase(env, "lmdb-1", { index: 5, isLive: true });
+  const metrics = new MemberMetrics({ extensive: false });
+  await expect(openMember(env, defaults, { metrics })).rejects.toThrow("has no write-ahead log");
+  expect(await env.disk.lock(`${member}/LOCK`)).toBeDefined();
 });
