@@ -26,6 +26,7 @@ export async function forceNewCluster(
   env: Pick<Env, "logger">,
   opened: Pick<OpenedWal, "entries" | "hardState" | "wal">,
   { memberId, clusterId, applied }: Identity,
+  beforeChange?: () => Promise<void>,
 ): Promise<{ readonly hardState: HardState; readonly entries: readonly Entry[] }> {
   const commit = Math.max(opened.hardState.commit, applied.index);
   const committed = opened.entries.filter(({ index }) => index <= commit);
@@ -44,6 +45,7 @@ export async function forceNewCluster(
     // No voter would be left.
     throw new BootstrapError("--force-new-cluster needs the data of a voting member");
   }
+  await beforeChange?.();
   const others = [...ids.keys()].filter((id) => id !== memberId).sort((a, b) => (a < b ? -1 : 1));
   const { term } = opened.hardState;
   const removals = others.map((nodeId, i) => removal(nodeId, term, commit + 1 + i));

@@ -114,6 +114,16 @@ describe("a member with a log", () => {
     expect((await start(await envWithLog(), { index: 6, voters: [1n], ...given })).memberId).toBe(1n);
   });
 
+  test.each([
+    ["are those of member 2", { flags: { ...flagsOf(2), unsafeRejoin: true } }],
+    ["needs the data of a voting member", { flags: forced, voters: [2n], learners: [1n] }],
+  ])("keeps the evidence of a loss, and notes no forced start, when it is refused with %j", async (message, given) => {
+    const env = await envWithLog();
+    await writeFile(env, `${member}/WAL_LOST`);
+    await expect(start(env, { index: 6, ...given })).rejects.toThrow(message);
+    expect(await env.disk.list(member)).toEqual(["WAL_LOST", "wal"]);
+  });
+
   test.each(["forceNewCluster", "unsafeRejoin"])(
     "stays out after a loss until it has started once with %s",
     async (flag) => {

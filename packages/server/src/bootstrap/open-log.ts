@@ -91,8 +91,7 @@ async function openChecked(
   options: LogOptions,
 ): Promise<{ readonly mark: SnapshotMark; readonly opened: OpenedWal }> {
   const { mark, read, check } = await findMatchingRecord(env, directories.walDirectory, facts);
-  const acceptsLoss = config.forceNewCluster || config.unsafeRejoin;
-  const evidence = acceptsLoss ? undefined : await readLossEvidence(env.disk, directories);
+  const evidence = acceptsLoss(config) ? undefined : await readLossEvidence(env.disk, directories);
   const checkAll = (contents: LogContents): void => {
     const data = { dataDir: config.dataDir, membership, index: facts.applied.index, mark, log: contents };
     if (isImported) refuseOlderCluster(data);
@@ -102,8 +101,11 @@ async function openChecked(
     const memberId = decodeMetadata(contents.metadata).nodeId;
     checkConfiguredMember(config, membership, { directory: directories.walDirectory, memberId });
   };
-  if (acceptsLoss) await clearLossEvidence(env.disk, directories.memberDirectory);
   return { mark, opened: await Wal.open(env, directories.walDirectory, mark, { ...options, read, check: checkAll }) };
+}
+
+function acceptsLoss({ forceNewCluster, unsafeRejoin }: MemberConfig): boolean {
+  return forceNewCluster || unsafeRejoin;
 }
 
 async function reopenLog(
@@ -115,8 +117,10 @@ async function reopenLog(
 ): Promise<OpenedLog> {
   const { mark, opened } = await openChecked(env, directories, config, state, options);
   try {
-    if (config.forceNewCluster) await noteForcedStart(env.disk, directories.memberDirectory);
-    return await resumeLog(env, directories.walDirectory, config, { ...state, mark, opened }, options);
+    const log = await resumeLog(env, directories, config, { ...state, mark, opened }, options);
+    // A start that is refused must leave the evidence, or the next one would be let in without a flag.
+    if (acceptsLoss(config)) await clearLossEvidence(env.disk, directories.memberDirectory);
+    return log;
   } catch (error) {
     await Promise.allSettled([opened.wal.close()]);
     throw error;
@@ -125,7 +129,7 @@ async function reopenLog(
 
 async function resumeLog(
   env: Env,
-  directory: string,
+  { memberDirectory, walDirectory: directory }: MemberDirectories,
   config: MemberConfig,
   state: RestoredState & { readonly mark: SnapshotMark; readonly opened: OpenedWal },
   options: LogOptions,
@@ -144,7 +148,8 @@ async function resumeLog(
   let { hardState, entries } = opened;
   if (config.forceNewCluster) {
     const applied = { index: consistent.index, members: state.membership.members() };
-    ({ hardState, entries } = await forceNewCluster(env, opened, { memberId: nodeId, clusterId, applied }));
+    const note = (): Promise<void> => noteForcedStart(env.disk, memberDirectory);
+    ({ hardState, entries } = await forceNewCluster(env, opened, { memberId: nodeId, clusterId, applied }, note));
   } else {
     env.logger.log("info", "restarting local member", {
       "cluster-id": clusterId.toString(16),
