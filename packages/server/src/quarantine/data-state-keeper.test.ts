@@ -7,6 +7,7 @@ import { reasonToAbstain, standingHeaders, standingIn } from "../peers/data-stan
 import { FakeClock } from "../peers/testing/fake-clock.js";
 import { createNodeEnv } from "../platform/env.js";
 import { currentDatabase, switchDatabase } from "../storage/backend/directory.js";
+import { sharersMax, unconfirmedRecord } from "../storage/data-record.js";
 import { type DataAction, permits, type Standing } from "./data-state.js";
 import { DataStateKeeper, loadRecordedDatabase } from "./data-state-keeper.js";
 
@@ -210,4 +211,112 @@ test("an obsolete database that cannot be removed does not keep the data from be
   data.confirm({ isIndependent: true });
   await restart().finally(() => spy.mockRestore());
   expect([data.state, kept()]).toEqual(["confirmed", ["lmdb-1.kept"]]);
+});
+
+const version = (number: number, differs = true) => ({ name: `lmdb-${number}`, differs });
+
+/** The live database, lmdb-1, has these fields in its record. */
+function startWith(record, ports = {}): void {
+  const database = { directory: `${member}/lmdb-1`, record: { ...unconfirmedRecord, ...record } };
+  data = new DataStateKeeper({ ...env, ...ports }, member, database);
+}
+
+test.each([
+  ["drops a database without keys", {}, { hasKeys: false }, []],
+  ["leaves a damaged database to the repair", { state: "damaged", finding: outvoted }, {}, []],
+  ["keeps a database that shares its vote, if no other is kept", { sharesVoteWith: ["d"] }, {}, [1]],
+  ["keeps a fourth database", { kept: [7, 8, 9].map((n) => version(n)) }, {}, [7, 8, 9, 1]],
+  ["keeps no fifth database", { kept: [6, 7, 8, 9].map((n) => version(n)) }, {}, [6, 7, 8, 9]],
+  [
+    "of confirmed data ends an earlier dispute",
+    { kept: [version(8), version(9, false)] },
+    { standing: confirmed },
+    [9],
+  ],
+])("a snapshot %s", async (_, record, { hasKeys = true, standing = unconfirmed }, expected) => {
+  startWith(record);
+  const directory = newDirectory();
+  await data.recordCopy(directory, { id: 0xbn, standing }, { hasKeys });
+  const copy = await loadRecordedDatabase(env, directory);
+  expect(copy.record.kept.map(({ name }) => name)).toEqual(expected.map((number) => `lmdb-${number}`));
+});
+
+test("neither a later snapshot nor a confirmation removes a disputed database", async () => {
+  for (let i = 0; i < 2; i++) {
+    data.doubt({ isDisputed: true });
+    await install(unconfirmed);
+  }
+  data.confirm({ isIndependent: true });
+  await data.settled();
+  expect(kept()).toEqual(["lmdb-1.kept", "lmdb-2.kept"]);
+});
+
+test("confirmed data are not disputed by the database that they have replaced", async () => {
+  data.doubt({ isDisputed: true });
+  await install(confirmed);
+  expect([data.isDisputed, kept()]).toEqual([false, ["lmdb-1.kept"]]);
+});
+
+test("a dispute lasts while one of two versions is left, even if that is not yet set aside", async () => {
+  startWith({ kept: [version(8), version(9)] });
+  mkdirSync(`${member}/lmdb-9`);
+  await data.forgetRemoved();
+  expect(data.isDisputed).toBe(true);
+});
+
+test.each(["checksum", "outvoted"] as const)("the first of two findings of the kind %s stays", (kind) => {
+  for (const text of ["first", "second"]) data.damaged({ kind, text });
+  expect(data.finding?.text).toBe("first");
+});
+
+test("a listener is called for each new state and each replacement, until it unsubscribes", async () => {
+  const seen: string[] = [];
+  const unsubscribe = data.onChange(() => seen.push(`${data.state} ${data.replacements}`));
+  data.confirm({ isIndependent: true });
+  data.doubt();
+  expect(data.state).toBe("unconfirmed");
+  data.doubt({ isDisputed: true });
+  await install(unconfirmed);
+  unsubscribe();
+  data.damaged(outvoted);
+  expect(seen).toEqual(["confirmed 0", "unconfirmed 0", "unconfirmed 1"]);
+});
+
+test("the record is not written again without a change, nor after the stop", async () => {
+  data.doubt({ isDisputed: true });
+  await data.settled();
+  rmSync(`${member}/lmdb-1/STATE`);
+  data.doubt({ isDisputed: true });
+  await data.stop();
+  data.damaged(outvoted);
+  await data.settled();
+  expect(existsSync(`${member}/lmdb-1/STATE`)).toBe(false);
+});
+
+test("a write that fails during the stop leaves no timer", async () => {
+  const clock = { setTimer: vi.fn() };
+  startWith({}, { clock });
+  rmSync(`${member}/lmdb-1`, { recursive: true });
+  data.damaged(outvoted);
+  await data.stop();
+  expect(clock.setTimer).not.toHaveBeenCalled();
+});
+
+test("a placeholder is neither kept nor recorded", async () => {
+  const logger = { log: vi.fn() };
+  data = new DataStateKeeper({ ...env, logger }, member, { directory: undefined, record: unconfirmedRecord });
+  data.doubt({ isDisputed: true });
+  await install(unconfirmed);
+  expect([data.standing.sharesVoteWith, data.isDisputed, logger.log.mock.calls]).toEqual([["c", "b"], false, []]);
+});
+
+test("a full list of shared votes drops its oldest member", async () => {
+  const sharesVoteWith = Array.from({ length: sharersMax }, (_, i) => `${i + 1}`);
+  startWith({ sharesVoteWith });
+  expect((await data.copyingTo(0xdn)).sharesVoteWith).toEqual([...sharesVoteWith.slice(1), "d"]);
+});
+
+test("an error that is not the disk's does not count as an unreadable record", async () => {
+  const disk = { readFile: () => Promise.reject(new Error("a bug")) };
+  await expect(loadRecordedDatabase({ ...env, disk }, member)).rejects.toThrow("a bug");
 });
