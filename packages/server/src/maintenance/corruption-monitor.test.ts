@@ -1,12 +1,14 @@
 import type { KeyValueHash } from "@etcd-ts/store";
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
+import { FakeClock } from "../peers/testing/fake-clock.js";
+import { permits } from "../quarantine/data-state.js";
 import { DataStateKeeper } from "../quarantine/data-state-keeper.js";
 import { unconfirmedRecord } from "../storage/data-record.js";
 import { type CheckedMember, CorruptionMonitor, type PeerHash } from "./corruption-monitor.js";
 
 const self = 1n;
 
-let own: KeyValueHash[];
+let own: (KeyValueHash | string)[];
 let compactions: KeyValueHash[];
 let peers: Record<number, PeerHash[]>;
 let memberIds: bigint[];
@@ -70,7 +72,7 @@ beforeEach(() => {
     connections: { isActive: (id: bigint) => connected.includes(id) },
     quarantine: {
       data,
-      may: () => finding === undefined,
+      may: (action) => finding === undefined && permits(data.state, action, { isAlarmed: false }),
       outvoted: (text: string) => {
         finding = text;
         data.damaged({ kind: "outvoted", text });
@@ -448,13 +450,17 @@ describe("hashes of compactions", () => {
 });
 
 describe("all data", () => {
-  test.each<[string, KeyValueHash[], PeerHash[], bigint[]]>([
+  test.each<[string, (KeyValueHash | string)[], PeerHash[], bigint[]]>([
     ["equal", [hash(10), hash(12)], [peer(2n), peer(3n)], []],
     ["a peer differs", [hash(10), hash(12)], [peer(2n, 8), peer(3n)], [2n]],
     ["this member differs from itself", [hash(10), hash(10, 8)], [peer(2n, 8)], [self]],
     ["a peer is ahead of what is committed", [hash(10), hash(12)], [peer(2n), peer(3n, 7, 3, 13)], [3n]],
     ["the leader is behind all others", [hash(10)], [peer(2n, 7, 3, 13), peer(3n, 7, 3, 14)], [self]],
     ["a peer has compacted what was never to be", [hash(10), hash(12)], [peer(2n), peer(3n, 7, 4)], [3n]],
+    ["a write changes this member's hash", [hash(10), hash(12, 8)], [peer(2n), peer(3n)], []],
+    ["a compaction changes this member's hash", [hash(10), hash(10, 8, 4)], [peer(2n), peer(3n)], []],
+    ["the first hash is refused", ["compacted", hash(10)], [peer(2n, 8), peer(3n)], []],
+    ["the second hash is refused", [hash(10), "compacted"], [peer(2n, 8), peer(3n)], []],
     ["compacted meanwhile", [hash(10), hash(12, 7, 4)], [peer(3n, 8, 4)], []],
   ])("%s", async (_name, hashes, answers, expected) => {
     own = hashes;
@@ -520,4 +526,288 @@ test("checks that fail accuse nobody, and are repeated", async () => {
   isBroken = false;
   await runTimers(40);
   expect([data.state, alarmed[0]]).toEqual(["confirmed", 3n]);
+});
+
+describe("as time passes", () => {
+  let clock: FakeClock;
+  const standing = (state, more = {}) => ({ state, sharesVoteWith: [], keepsOtherVersion: false, ...more });
+  const damaged = (id: bigint) => ({ id, standing: standing("damaged") });
+
+  /** `others` is as for `setCluster`. Returns the mock of `peerHashes`, which responds after `delayMs`. */
+  function setUp(others: string, { record = {}, delayMs = 0, ...options } = {}) {
+    setCluster(others, 10);
+    compactions = [hash(10)];
+    clock = new FakeClock();
+    const disk = {
+      exists: async () => true,
+      readFile: async (path) => (path.endsWith("CURRENT") ? Buffer.from("lmdb-2") : undefined),
+    };
+    data = new DataStateKeeper({ clock, disk, logger: member.logger }, "member", {
+      record: { ...unconfirmedRecord, ...record },
+    });
+    Object.assign(member, { clock, quarantine: { ...member.quarantine, data } });
+    const peerHashes = vi.fn(async (revision, ids) => {
+      if (delayMs > 0) await new Promise((resolve) => clock.setTimer(delayMs, resolve));
+      return (peers[revision] ?? []).filter(({ id }) => ids.includes(id));
+    });
+    monitor = new CorruptionMonitor({ member, peerHashes, allEveryMs: 0, compactionsEveryMs: 0, ...options });
+    return peerHashes;
+  }
+
+  async function start(): Promise<void> {
+    await monitor.checkInitially();
+    monitor.start();
+  }
+
+  test.each([
+    [true, 1000, 2],
+    [true, 0, 0],
+    [false, 1000, 0],
+  ])(
+    "a member (leader: %s) with an interval of %i ms compares all data %i times before it stops",
+    async (leads, allEveryMs, count) => {
+      const peerHashes = setUp("77", { record: { state: "confirmed" }, allEveryMs });
+      isLeader = leads;
+      monitor.start();
+      await clock.advance(2500);
+      monitor.stop();
+      await clock.advance(2500);
+      expect(peerHashes).toHaveBeenCalledTimes(count);
+    },
+  );
+
+  test.each([
+    ["two votes", true, "7", () => {}],
+    ["a copy of them", false, "7", () => data.copyingTo(2n)],
+    ["the damage of all others", false, "77", () => (peers[10] = [damaged(2n), damaged(3n)])],
+    [
+      "a confirmed peer beside a damaged one",
+      false,
+      "7---",
+      () => (peers[10] = [{ ...peer(2n), standing: standing("confirmed") }, damaged(3n)]),
+    ],
+    ["the only voter", false, "", () => {}],
+    ["never having had a key", false, "--", () => (member.mvcc.currentRevision = () => 1)],
+  ])(
+    "data are confirmed at the start by %s, and kept databases are obsolete: %s",
+    async (_, isIndependent, others, prepare) => {
+      setUp(others);
+      await prepare();
+      const confirm = vi.spyOn(data, "confirm");
+      await start();
+      expect(confirm.mock.calls).toEqual([[{ isIndependent }]]);
+    },
+  );
+
+  test("the removal of all other members does not make kept databases obsolete", async () => {
+    setUp("-");
+    const confirm = vi.spyOn(data, "confirm");
+    await start();
+    setCluster("", 10);
+    await clock.advance(1000);
+    expect(confirm.mock.calls).toEqual([[{ isIndependent: false }]]);
+  });
+
+  test.each([
+    [[self], "unconfirmed"],
+    [[], "confirmed"],
+  ])(
+    "a confirmed peer disproves a kept version unless it is the only voter (learners: %s)",
+    async (learners, state) => {
+      setUp("7", { record: { sharesVoteWith: ["2"], kept: [{ name: "lmdb-1", differs: true }] } });
+      learnerIds = learners;
+      peers[10] = [{ ...peer(2n), standing: standing("confirmed") }];
+      await start();
+      expect(data.state).toBe(state);
+    },
+  );
+
+  test("a member that equals all others leaves the dispute to the one that keeps another version", async () => {
+    setUp("7", { record: { sharesVoteWith: ["2"], isDisputed: true } });
+    peers[10] = [{ ...peer(2n), standing: standing("unconfirmed", { keepsOtherVersion: true }) }];
+    await start();
+    await clock.advance(2000);
+    expect([data.state, data.isDisputed, alarmed]).toEqual(["unconfirmed", false, []]);
+  });
+
+  test("learners that agree or are damaged do not dispute the only voter's data", async () => {
+    setUp("+7-");
+    peers[10].push(damaged(3n));
+    await monitor.checkAll();
+    expect(data.isDisputed).toBe(false);
+  });
+
+  test.each([
+    ["89", 0],
+    ["8-", 10_000],
+  ])("beside %s the leader raises the alarm and records a dispute after %i ms", async (others, ms) => {
+    setUp(others, { reportOutvoted: async () => true });
+    member.raiseCorrupt = vi.fn(() => clock.now());
+    void monitor.checkAll();
+    await clock.advance(20_000);
+    expect(member.raiseCorrupt).toHaveReturnedWith(ms);
+    expect(data.isDisputed).toBe(true);
+  });
+
+  test("an outvoted leader quarantines itself without an alarm", async () => {
+    setUp("88", { reportOutvoted: async () => true });
+    await monitor.checkAll();
+    expect([data.state, alarmed]).toEqual(["damaged", []]);
+  });
+
+  test("a leader that cannot confirm its leadership blames nobody", async () => {
+    setUp("78");
+    member.linearizableRead = (done) => done("noLeader");
+    await monitor.checkAll();
+    expect(alarmed).toEqual([]);
+  });
+
+  test("a leader that is deposed during a check blames nobody", async () => {
+    const reportOutvoted = vi.fn();
+    setUp("78", { reportOutvoted });
+    const check = monitor.checkAll();
+    isLeader = false;
+    await check;
+    expect(reportOutvoted).not.toHaveBeenCalled();
+  });
+
+  test("a peer that is ahead and its copy do not outvote the leader", async () => {
+    setUp("77");
+    peers[10] = [
+      peer(2n, 7, 3, 13),
+      { ...peer(3n, 7, 3, 13), standing: standing("unconfirmed", { sharesVoteWith: ["2"] }) },
+    ];
+    await monitor.checkAll();
+    expect(alarmed).toEqual([0n]);
+  });
+
+  test("an older compaction shows the wrong member that lacks the newest one", async () => {
+    setUp("7-");
+    compactions.push(hash(9));
+    peers[9] = [peer(2n), peer(3n, 8)];
+    await monitor.checkCompactions();
+    expect(alarmed).toEqual([3n]);
+  });
+
+  test("the alarm for a dispute at the start waits for a leader, but not for another check", async () => {
+    setUp("89");
+    await start();
+    connected = [];
+    member.leader = 0n;
+    await clock.advance(2000);
+    expect(alarmed).toEqual([]);
+    member.leader = 2n;
+    await clock.advance(500);
+    expect(alarmed).toEqual([0n]);
+  });
+
+  test.each([
+    ["89", [0n, 0n]],
+    ["--", [0n]],
+  ])("after a dispute has ended, new doubt beside %s brings the alarms to %s", async (others, expected) => {
+    setUp("89");
+    let finishProposal;
+    member.raiseCorrupt = (id, done) => {
+      alarmed.push(id);
+      finishProposal = done;
+    };
+    await start();
+    setCluster("77", 10);
+    await clock.advance(2000);
+    finishProposal({ kind: "failed" });
+    setCluster(others, 10);
+    data.doubt();
+    await clock.advance(2000);
+    expect(alarmed).toEqual(expected);
+  });
+
+  test.each([
+    ["nothing happens", true, () => {}],
+    ["the database is replaced", false, () => data.replaced()],
+    ["a row fails its checksum", false, () => data.damaged({ kind: "checksum", text: "a row" })],
+    ["the member stops", false, () => monitor.stop()],
+  ])("if %s while a member hashes its data, the result outvotes it: %s", async (_, isOutvoted, happen) => {
+    setUp("--");
+    await data.loadReplacement();
+    await start();
+    setCluster("88", 10);
+    member.hashKv = vi.fn();
+    await clock.advance(1000);
+    happen();
+    member.hashKv.mock.lastCall[1](hash(10));
+    await clock.advance(2000);
+    expect(finding !== undefined).toBe(isOutvoted);
+  });
+
+  test("a member hashes nothing and repeats no check while it reaches no peer", async () => {
+    const peerHashes = setUp("--");
+    const hashKv = vi.spyOn(member, "hashKv");
+    await start();
+    await clock.advance(2000);
+    expect([peerHashes.mock.calls.length, hashKv.mock.calls.length]).toEqual([1, 0]);
+  });
+
+  test("a slow check is followed by a pause of several times its length, also after a replacement", async () => {
+    const peerHashes = setUp("8-", { delayMs: 2000 });
+    await data.loadReplacement();
+    monitor.start();
+    data.replaced();
+    await clock.advance(10_000);
+    expect(peerHashes).toHaveBeenCalledOnce();
+    await clock.advance(12_000);
+    expect(peerHashes.mock.calls.length).toBeGreaterThan(1);
+  });
+
+  test("a stop during a check ends the checks", async () => {
+    const peerHashes = setUp("77", { delayMs: 2000 });
+    const hashKv = vi.spyOn(member, "hashKv");
+    monitor.start();
+    await clock.advance(1000);
+    monitor.stop();
+    await clock.advance(5000);
+    expect([peerHashes.mock.calls.length, hashKv.mock.calls.length]).toEqual([1, 0]);
+  });
+
+  test("a long compaction does not delay the check that follows it", async () => {
+    setUp("77");
+    isCompacting = true;
+    monitor.start();
+    await clock.advance(20_000);
+    isCompacting = false;
+    await clock.advance(1000);
+    expect(data.state).toBe("confirmed");
+  });
+
+  test("a check that could not be made does not lengthen the next pause", async () => {
+    const peerHashes = setUp("8-");
+    isCompacting = true;
+    monitor.start();
+    await clock.advance(20_000);
+    isCompacting = false;
+    await clock.advance(2000);
+    expect(peerHashes).toHaveBeenCalledTimes(2);
+  });
+
+  test("a repeated check that finds a dispute raises the alarm at once", async () => {
+    setUp("--");
+    await start();
+    setCluster("89", 10);
+    await clock.advance(1000);
+    expect(alarmed).toEqual([0n]);
+  });
+
+  test("a deposed leader compares no older compactions", async () => {
+    const peerHashes = setUp("7-");
+    compactions.push(hash(9));
+    isLeader = false;
+    await monitor.checkCompactions();
+    expect(peerHashes).toHaveBeenCalledOnce();
+  });
+
+  test("checks that fail are repeated less and less often", async () => {
+    const peerHashes = setUp("77").mockRejectedValue(new Error("a bug"));
+    monitor.start();
+    await clock.advance(20_000);
+    expect(peerHashes.mock.calls.length).toBeLessThan(8);
+  });
 });

@@ -45,3 +45,14 @@ test.each<[string, string, string | undefined]>([
 ])("%s: %s", (_name, cluster, wrong) => {
   expect(wrongIn(cluster)).toBe(wrong);
 });
+
+test.each([
+  [[7], { wrong: [], votes: 1, isSplit: false }],
+  [[7, 7], { wrong: [], votes: 2, isSplit: false }],
+  [[7, 8], { wrong: undefined, votes: 0, isSplit: true }],
+  [[7, 7, 8], { wrong: [3n], votes: 2, isSplit: true }],
+])("members of Go etcd report no state and have one vote each: %j", (hashes, verdict) => {
+  const ballots = new Map(hashes.map((opinion, i) => [BigInt(i + 1), { opinion }]));
+  const members = [...ballots.keys()].map((id) => ({ id, isLearner: false }));
+  expect(judge(ballots, members)).toEqual(verdict);
+});
