@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { diagnosisWords, findingsIn, peerUrlTaken, remedyFor } from "../internal.js";
+import { quorumSteps } from "./recovery.js";
 
 const all = ["1", "2", "3", "4"];
 const voters = { memberIds: ["1", "2", "3"] };
@@ -103,4 +104,49 @@ test("the steps for NOSPACE defragment the replicas too", () => {
   const alarms = [{ kind: "NOSPACE", memberId: "2" }];
   const text = advice(stateOf([serving("2", "4"), serving("4", "2")], { alarms }));
   expect(text).toContain("--endpoints=http://c2,http://c4 --command-timeout=10m defrag");
+});
+
+const { steps } = diagnosisWords;
+const noSpace = [{ kind: "NOSPACE", memberId: "4" }];
+
+test.each([
+  ["is level and listed first", stateOf([up("4", 10), up("1", 10), down("2"), down("3")]), forced],
+  ["has a NOSPACE alarm", lost(up("1", 10), up("4", 15), { alarms: noSpace }), "c4 snapshot save"],
+  ["alone knows of an alarm", lost(up("1", 10), up("4", 15, { alarms: noSpace })), "alarm disarm"],
+  ["has no client URL", lost(up("1", 10), { ...up("4", 15), clientUrls: [] }), salvaged],
+  ["is not a replica", lost(up("1", 10), up("4", 15, { replica: undefined, build: "1" })), salvaged],
+  ["has to be stopped", lost(up("1", 10), up("4", 15, { lastLeader: "0" })), steps.addLogFlag],
+  ["has to join again", lost(up("1", 10), up("4", 10)), steps.rejoinLearners],
+])("the recovery when a learner %s", (_, state, expected) => {
+  expect(advice(state)).toContain(expected);
+});
+
+test("no recovery is offered without an intact member", () => {
+  const state = lost(up("1", 10, { isQuarantined: true }), down("4"));
+  expect(quorumSteps({ state, words: diagnosisWords }, 1)).toHaveLength(1);
+});
+
+test("a learner that has never started has no later writes", () => {
+  expect(advice(lost(up("1", 10), { ...down("4"), probe: { kind: "unstarted" } }))).not.toContain("later writes: m4");
+});
+
+test("the operator is asked to check a URL only if it is taken", () => {
+  expect(advice(lost(down("1", peerUrlTaken), up("4", 15)))).toContain(diagnosisWords.checkTakenUrls("m1"));
+  expect(advice(lost(up("1", 10, voters), up("4", 15)))).not.toContain(diagnosisWords.checkTakenUrls(""));
+});
+
+test("a restore bumps the revision and founds a cluster with a new token", () => {
+  const text = advice(lost(up("1", 10), up("4", 15)));
+  expect(text).toContain("etcdutl snapshot restore replica.db --bump-revision=1000000000 --mark-compacted --name=");
+  expect(text).toContain(`--initial-cluster="\${INITIAL_CLUSTER:?}" --initial-cluster-token="\${NEW_TOKEN:?}"`);
+});
+
+test("a forced start has the member's flags where they are known, and otherwise variables", () => {
+  const state = lost({ ...up("1", 10), name: "" }, up("4", 10));
+  const known = advice(state, { commandLineOf: () => ({ flags: ["--a", "--b"], dataDir: "/d//" }) });
+  expect(known).toContain(`${steps.useUsualEnvironment} ${steps.copyLog}`);
+  expect(known).toContain("cp -a -H /d// /d.backup\netcd --force-new-cluster --a --b");
+  expect(advice(state)).toContain(steps.addUsualFlags);
+  expect(advice(state)).toContain(`cp -a -H "\${DATA_DIR:?}" "\${DATA_DIR%/}.backup"`);
+  expect(advice(state)).toContain(`--name="\${NAME:?}" --data-dir="\${DATA_DIR:?}"`);
 });
