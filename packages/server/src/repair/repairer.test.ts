@@ -250,6 +250,16 @@ describe("stopping", () => {
     expect([start.outcome, metrics.repair.completed]).toEqual(["stopped before it was repaired", 0]);
   });
 
+  test("a stop that comes with a copy waits for no timer", async () => {
+    const { installer, repairer, start } = setUp({ 2: "copy" });
+    installer.obstacleTo.mockImplementation(() => {
+      void repairer.stop();
+      return "behind";
+    });
+    await settle();
+    expect(start.outcome).toBe("stopped before it was repaired");
+  });
+
   test("no repair begins after a stop", async () => {
     const { repairer, requests, damageAgain } = setUp({ 2: "copy" }, { finding: undefined });
     await repairer.stop();
