@@ -44,3 +44,8 @@ test("a restore does not take the place of an unrelated history", () => {
   ];
   expect(chosenOf(first, other, restored)).toBeUndefined();
 });
+
+test("the latest state comes with a warning when a restored cluster with another id has later backups", () => {
+  const restored = history("b", { from: 200, to: 300, predecessor: "a" });
+  expect(laterThan(first, [first, restored])).toEqual([expect.stringContaining("history b comes from this one")]);
+});
