@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { tryInOrder } from "./candidates.js";
 import { compareWith, proofOfSnapshot } from "./compare.js";
-import { checkPositions, judgeLineage, mayHaveRestarted } from "./lineage.js";
+import { canFollow, checkPositions, judgeLineage, mayHaveRestarted } from "./lineage.js";
 import { ProofBuilder } from "./proof.js";
 import { silent } from "./proof-check.js";
 import { ModelCluster } from "./testing/model.js";
@@ -159,4 +159,38 @@ test("a timer continues its history after a compaction that leaves only older ke
     return (await lineageOf(capture, history, undefined)).kind;
   };
   expect([await kindIn(2), await kindIn(3)]).toEqual(["continues", "related"]);
+});
+
+const at = (index, term, revision) => ({ index, term, revision });
+
+test.each([
+  ["has an entry for each new revision", at(10, 2, 5), at(12, 2, 7), "silent"],
+  ["has more new revisions than entries", at(10, 2, 5), at(11, 2, 7), "contradicts"],
+  ["has an earlier revision", at(10, 2, 5), at(12, 2, 4), "contradicts"],
+  ["has an earlier term", at(10, 2, 5), at(12, 1, 7), "contradicts"],
+  ["does not know its index and term", at(10, 2, 5), at(0, 0, 7), "silent"],
+  ["follows a backup without an index", at(0, 0, 5), at(1, 2, 7), "silent"],
+])("the position of a member that %s, beside a header that cannot be read", (_, end, position, kind) => {
+  expect(checkPositions({ position, journal: { id: 7n, memberId: 1n } }, { position: end }).kind).toBe(kind);
+});
+
+test("a backup that was taken without a journal does not show that the member has lost data", () => {
+  const [position, journal] = [at(10, 2, 5), { id: 7n, memberId: 1n, openedIndex: 0 }];
+  expect(checkPositions({ position, journal }, { position, header: { memberId: 1n, journalId: 0n } })).toBe(silent);
+});
+
+test("neither the process's own header nor an unreadable one shows a restart", () => {
+  const [position, journal] = [at(10, 2, 5), { id: 7n, memberId: 1n }];
+  for (const header of [{ memberId: 1n, journalId: 7n }, undefined]) {
+    expect(mayHaveRestarted({ position, journal }, { position, header })).toBe(false);
+  }
+});
+
+test.each([
+  [10, 5, true],
+  [12, 7, true],
+  [11, 7, false],
+  [12, 4, false],
+])("index %i with revision %i can follow index 10 with revision 5: %s", (index, revision, expected) => {
+  expect(canFollow(at(10, 2, 5), at(index, 2, revision))).toBe(expected);
 });

@@ -128,3 +128,52 @@ test.each([
 ])("a new history beside retentions of %j keeps %d", (othersKeptMs, keptMs) => {
   expect(decideRetention({ ...manual, markBefore: undefined, othersKeptMs })).toEqual({ keptMs });
 });
+
+const soleWriter = { mark: "1", sinceMs: manual.nowMs, sinceRevision: 5 };
+const aloneFor = (ms, more = {}) => ({
+  soleWriter: { mark: "1", sinceMs: manual.nowMs - ms, sinceRevision: 4, ...more },
+});
+
+test.each([
+  ["has chosen a retention", { isKeptMsDefault: false, record: { keptMs: memberMs } }, { keptMs: defaultMs }],
+  ["begins the only history", {}, { keptMs: defaultMs }],
+  ["begins a history beside one without a record", { hasUnrecordedSibling: true }, { soleWriter }],
+  ["was alone for a whole period", { markBefore: "1", record: aloneFor(defaultMs) }, { keptMs: defaultMs }],
+  ["was alone for less", { markBefore: "1", record: aloneFor(defaultMs - 1) }, aloneFor(defaultMs - 1)],
+  ["finds another writer's backup", { markBefore: "2", record: aloneFor(defaultMs) }, { soleWriter }],
+])("the record of a command that %s", (_, facts, record) => {
+  expect(decideRetention({ ...manual, ...facts })).toEqual(record);
+});
+
+test.each([
+  [day / 12, { fitsDefault: true }, defaultMs],
+  [day / 12 - 1, { fitsDefault: true }, undefined],
+  [day, { fitsDefault: true, sinceRevision: 5 }, undefined],
+  [day, { fitsDefault: false }, undefined],
+])("a command that was alone for %i ms with %j applies the retention %s", (ms, more, keptMs) => {
+  expect(retentionUnder(aloneFor(ms, more), manual)).toBe(keptMs);
+});
+
+test("a full backup whose clock was behind does not expire a recent file before it", () => {
+  const store = new Store();
+  for (const [days, isFull] of [
+    [1, true],
+    [99, false],
+    [2, true],
+  ]) {
+    store.nowMs = days * day;
+    store.backUp({ writer: "earlier release", isFull });
+  }
+  expect([...expiriesOf(store.history, defaultMs, 100 * day)]).toEqual([]);
+});
+
+test("a chain is overdue once its successor is older than the retention, and its newest file goes first", () => {
+  const store = new Store();
+  for (const isFull of [true, false, true, false]) {
+    store.nowMs += day;
+    store.backUp({ writer: "earlier release", isFull });
+  }
+  expect([day - 1, day, 0].map((keptMs) => hasOverdueFiles(store.history, keptMs))).toEqual([true, false, false]);
+  const expiries = [...expiriesOf(store.history, day - 1, store.nowMs)];
+  expect(expiries.map(({ files }) => files.map(({ kind }) => kind))).toEqual([["changes", "state", "full"]]);
+});
