@@ -117,6 +117,16 @@ test("the operator has to choose between two unrelated histories", async () => {
   expect(await refusalOf(await directoryWith([...chain, full(4, { history: "bbbbbbbb" })]))).toContain("bbbbbbbb");
 });
 
+test("a bug is not taken for a refusal to choose", async () => {
+  const directory = await directoryWith([...chain, full(4, { history: "bbbbbbbb" })]);
+  await Repository.use(directory, {}, async (repository) => {
+    // Only the text of the refusal uses the location.
+    const location = { toString: () => expect.unreachable("a bug") };
+    vi.spyOn(repository.store, "location", "get").mockReturnValueOnce(location);
+    await expect(refusalToChoose(repository)).rejects.toThrow("a bug");
+  });
+});
+
 /** The `files` continue the history of `old`, which is in backup format 1. */
 async function afterUpgrade(old, ...files) {
   const format1 = { ...old, isFormat1: true };

@@ -150,3 +150,18 @@ test("a forced start has the member's flags where they are known, and otherwise 
   expect(advice(state)).toContain(`cp -a -H "\${DATA_DIR:?}" "\${DATA_DIR%/}.backup"`);
   expect(advice(state)).toContain(`--name="\${NAME:?}" --data-dir="\${DATA_DIR:?}"`);
 });
+
+test.each([
+  [
+    "compare disputed data",
+    lost(up("1", 10, { isDisputed: true }), up("4", 10)),
+    diagnosisWords.steps.compareBeforeRecovery,
+  ],
+  ["choose a candidate", lost(up("1", 10, voters), up("4", 15)), "The candidates are"],
+  ["start a learner", lost(up("1", 10), down("4")), "may have later writes"],
+])("the step to %s has no command", (_, state, text) => {
+  expect(quorumSteps({ state, words: diagnosisWords }, 1)).toContainEqual({
+    text: expect.stringContaining(text),
+    commands: [],
+  });
+});

@@ -6,7 +6,7 @@ import { DiskError } from "../env.js";
 import { MemoryDisk } from "../storage/memory/memory-disk.js";
 import { isStranger } from "./cluster-name.js";
 import { ForceHistory } from "./force-history.js";
-import { readRecord, writeRecord } from "./join-record.js";
+import { readRecord, recordOf, removeRecord, writeRecord } from "./join-record.js";
 import { parseStatus } from "./messages.js";
 
 const { records, statuses } = JSON.parse(readFileSync(new URL("testdata/1.0.0.json", import.meta.url), "utf8"));
@@ -50,4 +50,54 @@ test("a record keeps text that is not ASCII", async () => {
   const record = { ...JSON.parse(records.superseded), reason: "é 成员 🙂" };
   await writeRecord(disk, "data", record);
   expect(await readRecord(disk, "data")).toMatchObject(record);
+});
+
+const founding = { initialCluster: "m1=http://m1:1", ids: ["1"] };
+const examples = {
+  agreed: { id: "1", founding },
+  founded: { founding, hasStarted: false },
+  admitted: { id: "1", clusterId: "a", members: "[]", forceId: "f", hasStarted: false, mustSetAside: true },
+  removed: { id: "1", contacts: ["http://m2:1"], forceId: "f" },
+  duplicate: { reason: "why", urls: ["http://m2:1"], index: 5 },
+  superseded: { reason: "why", url: "http://m2:1", clusterId: "b" },
+};
+const parsed = (fields) => readRecord(diskWith(JSON.stringify(fields)), "data");
+
+test.each(Object.entries(examples))("a record of kind %s is kept until it is removed", async (kind, fields) => {
+  const disk = new MemoryDisk({ forgets: () => false });
+  await writeRecord(disk, "data", { kind, ...fields });
+  expect([await disk.exists("data/JOIN"), await readRecord(disk, "data")]).toEqual([true, { kind, ...fields }]);
+  await removeRecord(disk, "data");
+  expect(await readRecord(disk, "data")).toBeUndefined();
+});
+
+test.each([
+  ["agreed", ["id", "founding"]],
+  ["founded", ["founding"]],
+  ["admitted", ["id", "clusterId", "members"]],
+  ["removed", ["id", "contacts"]],
+  ["duplicate", ["urls", "index"]],
+])("a record of kind %s counts as lost without its kind or one of %j", async (kind, names) => {
+  for (const name of ["kind", ...names])
+    expect(await parsed({ kind, ...examples[kind], [name]: null })).toBeUndefined();
+});
+
+test("a finding that is no text does not prove a removal", async () => {
+  expect((await parsed({ kind: "removed", ...examples.removed, finding: 7 })).finding).toBeUndefined();
+});
+
+const member = { memberId: 1n, membership: { members: () => [{ peerUrls: ["listed", "both"] }] } };
+
+test.each(["duplicate", "superseded"])("the verdict %s is recorded as it is", (kind) => {
+  const verdict = { kind, ...examples[kind] };
+  expect(recordOf(verdict, member, [])).toEqual(verdict);
+});
+
+test.each([
+  ["obsolete", { finding: "why", forceId: "f" }],
+  ["contradicted", {}],
+  ["reported", {}],
+])("the verdict %s is recorded as a removal with the evidence %j", (kind, evidence) => {
+  const record = recordOf({ kind, reason: "why", forceId: "f" }, member, ["given", "both"]);
+  expect(record).toEqual({ kind: "removed", id: "1", contacts: ["given", "both", "listed"], ...evidence });
 });

@@ -199,3 +199,28 @@ test("a process agrees to nothing while a founder is silent, and asks at most 32
   const { parts, after } = waiting({}, { flags: { founders: [1, 2] }, contacts });
   expect([await after(), await parts.env.disk.list("/data"), askedHosts(parts).length]).toEqual(["pending", [], 32]);
 });
+
+test("a process joins founders with another list in the round in which its listening ends", async () => {
+  const { after } = waiting({ 2: running(2, [1, 2, 3], renamed) }, { flags: { founders: [1, 2, 3] } });
+  expect([await after(699), await after(2)]).toEqual(["pending", "admitted"]);
+});
+
+test("a higher ordinal without --join is never asked about this process's id", async () => {
+  const target = { kind: "domain", scheme: "http", prefix: "m", domain: "test", port: 1 };
+  const flags = { initialAdvertisePeerUrls: [{ text: "http://m-0.test:1" }] };
+  const { parts, after } = waiting({ 5: { kind: "unmanaged" } }, { target, flags });
+  await after();
+  const requests = parts.exchange.request.mock.calls.filter(([url]) => url.includes("m-5"));
+  expect(new Set(requests.map(([, request]) => request?.subjectId))).toEqual(new Set([undefined]));
+});
+
+test("a founder remembers at most 32 processes that have had a member's files", async () => {
+  const statuses = {};
+  const hosts = Array.from({ length: 33 }, (_, at) => 10 + at);
+  const { parts, after } = waiting(statuses);
+  parts.callers = { urls: [], sameNameUrls: hosts.map(urlOf) };
+  expect(await after()).toBe("pending");
+  parts.callers.sameNameUrls = [];
+  for (const host of hosts.slice(0, 32)) statuses[host] = { kind: "waiting", isEmpty: true };
+  expect(await after(500)).toBe("founded");
+});

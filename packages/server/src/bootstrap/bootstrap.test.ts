@@ -13,6 +13,7 @@ import {
   logOptions,
   member,
   memberEnv,
+  storageOptions,
   writeDatabase,
   writeLog,
 } from "./testing/memory-member.js";
@@ -124,4 +125,47 @@ test("a start that is refused releases the data directory", async () => {
   const metrics = new MemberMetrics({ extensive: false });
   await expect(openMember(env, defaults, { metrics })).rejects.toThrow("has no write-ahead log");
   expect(await env.disk.lock(`${member}/LOCK`)).toBeDefined();
+});
+
+test("a second release writes nothing, since another process may have the directory by then", async () => {
+  const { env, opened, namesAfterStop } = await started(asVoter);
+  await namesAfterStop();
+  await env.disk.remove(`${member}/WAL_END`);
+  await opened.lock.release();
+  expect(await env.disk.list(member)).not.toContain("WAL_END");
+});
+
+test("damage in a database that has been replaced does not stop the member", async () => {
+  const { env, opened, failed } = await started([adding(1n)]);
+  const replaced = opened.member.backend;
+  const commit = vi.spyOn(await env.openDatabase(`${member}/lmdb-1`), "commit");
+  commit.mockRejectedValue(new DatabaseDamagedError("data.mdb", "a block is wrong"));
+  const { backend } = storageOptions(env).makeLive(await env.openDatabase(`${member}/lmdb-2`));
+  Object.defineProperty(opened.member, "backend", { value: backend });
+  await expect(replaced.flush()).rejects.toThrow("a block is wrong");
+  expect(failed).not.toHaveBeenCalled();
+});
+
+test("a member whose database cannot be opened starts in quarantine", async () => {
+  const { opened } = await started(asVoter, {}, () => Promise.reject(new DatabaseFileError("data.mdb", "is damaged")));
+  expect(opened.member.quarantine).toMatchObject({ isActive: true, isWithoutDatabase: true });
+});
+
+test("a leader that hears from no quorum steps down", async () => {
+  const { env, opened } = await started(asVoter, { preVote: false });
+  await env.clock.advance(defaults.electionMs + defaults.heartbeatMs);
+  const { term } = opened.member.raftStatus().hardState;
+  opened.member.receive({ type: MessageType.voteResp, from: 2n, to: 1n, term, entries: [] });
+  await env.clock.advance(10);
+  expect(opened.member.isLeader).toBe(true);
+  await env.clock.advance(3 * defaults.electionMs);
+  expect(opened.member.isLeader).toBe(false);
+});
+
+test("a founder begins with the committed entry that adds it", async () => {
+  const env = { ...memberEnv({ forgets: (path) => /\.wal|\/\d\.tmp$/.test(path) }), process: {} };
+  env.random.integer = () => 0;
+  const options = { metrics: new MemberMetrics({ extensive: false }), limits: logOptions, failed: vi.fn() };
+  const opened = await openMember(env, defaults, options);
+  expect(opened.member.raftStatus().hardState).toMatchObject({ term: 1, commit: 1 });
 });

@@ -145,3 +145,9 @@ test("a --wal-dir inside the member's directory is built with it, however the pa
   await restore({ dataDir: "data", walDir: "./data/member/logs/wal" });
   expect(await Wal.exists(env.disk, "data/member/logs/wal")).toBe(true);
 });
+
+test("a --wal-dir with a dot before a slash is not taken for one inside the member's directory", async () => {
+  const { env, restore } = founder();
+  await restore({ dataDir: "data", walDir: "data/mem./ber/wal" });
+  expect(await Wal.exists(env.disk, "data/mem./ber/wal")).toBe(true);
+});

@@ -410,6 +410,14 @@ describe("hashes of compactions", () => {
     expect(alarmed).toEqual([2n]);
   });
 
+  test("only the missing member's hash is taken from a repeated request", async () => {
+    compactions = [hash(9)];
+    const peerHashes = vi.fn(async () => [peer(2n), peer(3n)]).mockResolvedValueOnce([peer(2n, 8)]);
+    monitor = new CorruptionMonitor({ member, peerHashes, allEveryMs: 0, compactionsEveryMs: 1000 });
+    await finished(monitor.checkCompactions());
+    expect(alarmed).toEqual([2n]);
+  });
+
   test("no alarm is raised by who leads no more when the missing member answers", async () => {
     compactions = [hash(9)];
     peers[9] = [peer(2n, 8)];

@@ -8,6 +8,7 @@ import { FakeClock } from "../peers/testing/fake-clock.js";
 import { createNodeEnv } from "../platform/env.js";
 import { currentDatabase, switchDatabase } from "../storage/backend/directory.js";
 import { sharersMax, unconfirmedRecord } from "../storage/data-record.js";
+import { MemoryDisk } from "../storage/memory/memory-disk.js";
 import { type DataAction, permits, type Standing } from "./data-state.js";
 import { DataStateKeeper, loadRecordedDatabase } from "./data-state-keeper.js";
 
@@ -319,4 +320,22 @@ test("a full list of shared votes drops its oldest member", async () => {
 test("an error that is not the disk's does not count as an unreadable record", async () => {
   const disk = { readFile: () => Promise.reject(new Error("a bug")) };
   await expect(loadRecordedDatabase({ ...env, disk }, member)).rejects.toThrow("a bug");
+});
+
+test("a write that ends after its database was replaced does not make the new record be written again", async () => {
+  const renamed = [];
+  const disk = new MemoryDisk({ forgets: () => false });
+  await switchDatabase(disk, "member", "member/lmdb-2");
+  const keeper = new DataStateKeeper({ ...env, disk }, "member", {
+    directory: "member/lmdb-1",
+    record: unconfirmedRecord,
+  });
+  await keeper.loadReplacement();
+  disk.rename = async (_, path) => {
+    if (renamed.push(path) === 1) keeper.replaced();
+  };
+  keeper.doubt({ isDisputed: true });
+  keeper.damaged(outvoted);
+  await keeper.settled();
+  expect(renamed).toEqual(["member/lmdb-1/STATE"]);
 });

@@ -291,3 +291,18 @@ describe("stopping", () => {
     expect(failed.mock.calls).toEqual([[expect.any(RepairOverdueError)]]);
   });
 });
+
+test("a stop without a repair leaves the receiving of snapshots alone", async () => {
+  const { repairer, installer } = setUp({}, { finding: undefined });
+  await repairer.stop();
+  expect(installer.files.stop).not.toHaveBeenCalled();
+});
+
+test("a start waits for a second repair if damage is found just as the first one ends", async () => {
+  const { logger, metrics, start, damageAgain } = setUp({ 2: "copy" });
+  logger.log.mockImplementation((_, message) => {
+    if (message === "repaired the database" && metrics.repair.completed === 1) damageAgain();
+  });
+  await settle();
+  expect([metrics.repair.completed, start.outcome]).toEqual([2, "serves"]);
+});

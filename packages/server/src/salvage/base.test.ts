@@ -16,7 +16,7 @@ import { chooseBase } from "./base.js";
 import { bump, reportLaterRows, settleAuth, settleKeys } from "./finish.js";
 import { LogTail } from "./log-tail.js";
 import { plan } from "./plan.js";
-import { rebuild } from "./rebuild.js";
+import { finishCompactions, rebuild } from "./rebuild.js";
 import { replay } from "./replay.js";
 import { configOf, env as nodeEnv } from "./testing/directories.js";
 import { del, put } from "./testing/requests.js";
@@ -483,3 +483,45 @@ test.each([
   expect([get("authRoles", "root"), findings]).toEqual([root.value, "uncertain warning"]);
   expect(Buffer.from(get("auth", "authRevision")).readBigUInt64BE()).toBeGreaterThan(2 ** 32);
 });
+
+test("a lost role root that the log has made again keeps its permissions", async () => {
+  const { env, surveyed, rebuilt } = await rebuiltFrom([
+    { auth: [authOn], authUsers: [admin], authRoles: [destroyed(root)] },
+  ]);
+  const withPermission = bytes("\x0a\x04root\x12\x03\x12\x01a");
+  rebuilt.backend.put("authRoles", root.key, withPermission);
+  await settleAuth(env, surveyed, rebuilt, {}, collector().report);
+  expect(rebuilt.backend.get("authRoles", root.key)).toEqual(withPermission);
+});
+
+test("a rebuild that fails closes its database", async () => {
+  const { env, surveyed } = await salvageOf([{}]);
+  const database = Object.assign(await open(new Store()), {
+    commit: () => Promise.reject(new Error("no space")),
+    close: vi.fn(),
+  });
+  await expect(rebuild({ ...env, openDatabase: async () => database }, surveyed, "scratch")).rejects.toThrow(
+    "no space",
+  );
+  expect(database.close).toHaveBeenCalled();
+});
+
+test("the member's quota does not make an entry after a lost row uncertain", async () => {
+  const source = { config: { ...defaults, dataDir: "d0", quotaBackendBytes: 1 } };
+  const grant = { leaseGrant: { id: 1n, ttl: 5 } };
+  const { subjects } = await rebuiltFrom([{ source, key: [destroyed(a), b] }], [grant]);
+  expect(subjects).toEqual([]);
+});
+
+test.each([true, false])(
+  "a compaction waits between its steps if the database is congested (%s)",
+  async (isCongested) => {
+    const machine = { compactionStep: vi.fn().mockReturnValueOnce(true) };
+    const backend = { isCongested, whenRelieved: vi.fn() };
+    await finishCompactions({ machine, backend });
+    expect([machine.compactionStep.mock.calls.length, backend.whenRelieved.mock.calls.length > 0]).toEqual([
+      2,
+      isCongested,
+    ]);
+  },
+);

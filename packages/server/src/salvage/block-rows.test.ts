@@ -134,3 +134,23 @@ test("a root in a newer format is not taken for damage", () => {
   store.tables[1].set("root", stored);
   expect(opened).toThrow("data format 3");
 });
+
+test("of two roots with the same next id, the first in the file stands in", () => {
+  const empty = encodeRoot({ ...decodeRoot(root()), trees: [] });
+  strays = [root(), empty].map((value) => [value, rootKey]);
+  store.tables[1].clear();
+  expect(listing()).toBe("abcdefghijkl");
+});
+
+test("a damaged leaf whose values are all empty has remains", async () => {
+  await write("efgh", "");
+  block(leafId(1))[firstChecksumAt] ^= 0xff;
+  expect(listing("e", "i")).toBe("[e-i:fgh]");
+});
+
+test("a damaged leaf has remains wherever it lies in the buffer that was read", () => {
+  const leaf = Uint8Array.from([...new Uint8Array(4096), ...block(leafId(1))]).subarray(4096);
+  leaf[firstChecksumAt] ^= 0xff;
+  store.tables[0].set(text(blockKey(leafId(1))), leaf);
+  expect(listing("e", "i")).toBe("[e-i:fgh]");
+});

@@ -227,3 +227,8 @@ test("after 100 million keys were tried, further damaged rows count as unknown",
   const pieces = [a, b, destroyed(deletionRow("a", 4)), destroyed(deletionRow("b", 5))];
   expect(resultOf(surveyOf(pieces).keys, pieces)).toEqual({ live: "b3", ...doubt(5) });
 });
+
+test("a flipped bit in the first byte after a compacted key's name leaves the name certain", () => {
+  const pieces = [damaged(a, "a\x10", "a\x18")];
+  expect(resultOf(surveyOf(pieces, 2).keys, pieces)).toEqual({ lost: "a2" });
+});

@@ -28,6 +28,18 @@ test.each([
     [other],
   ],
   ["is searched no further", [first, destroyed(other)], [a, ...refused(500), b], []],
+  [
+    "is searched up to candidate 1,500",
+    [first, destroyed(other)],
+    [a, ...refused(499), b, a, a, ...refused(500)],
+    [other],
+  ],
+  [
+    "gives the nearer of two equally similar values for a row without a name",
+    [destroyed(withCrcValue)],
+    [right, twin].map((value) => put("a", value)),
+    [withCrcValue],
+  ],
   ["is searched for 1,500 candidates at most", [first, destroyed(other)], [a, a, a, a, ...refused(375), b], []],
   [
     "gives the most similar of the values with one checksum",
