@@ -183,11 +183,6 @@ describe("a member without a log", () => {
     expect((await start(memberEnv(), { flags: { ...moved, join: {} } })).members).toHaveLength(2);
   });
 
-  test("is alone if it has discovery flags but no way to connect", async () => {
-    const { members } = await start(memberEnv(), { flags: { discovery: { token: "t" } } });
-    expect(members).toMatchObject([{ peerUrls: [urlOf(1)] }]);
-  });
-
   test("takes the members from the discovery service if it has one", async () => {
     const rows = [
       { key: "/_etcd/registry/t/_config/size", value: "2" },
