@@ -24,6 +24,8 @@ export interface LeasePorts {
   readonly counts: Pick<MemberMetrics, "leasesRenewed">;
   readonly lessor: Lessor;
   isLeader(): boolean;
+  /** @internal */
+  term?(): number;
   /** Whether this member still leads; at once when it ticks in time and hears a quorum, else once a quorum has confirmed it. */
   confirmLeadership(done: (leads: boolean) => void): void;
   /** Whether a committed entry that is not applied yet may revoke the lease. */
@@ -52,14 +54,26 @@ export type TimeToLiveOutcome =
   | { readonly ttl: number; readonly grantedTtl: number; readonly keys: readonly string[] }
   | { readonly refusal: Refusal };
 
+/** A client that has lost its leases stops renewing, so doctor would otherwise find nothing. */
+const timeoutRememberedMs = 60_000;
+
 export class Leases {
-  /** @internal Since when forwarded renewals have waited without any result from the leader. */
-  unansweredSinceMs: number | undefined;
   readonly #ports: LeasePorts;
   #forwardedCount = 0;
+  #waitingSinceMs = 0;
+  /** The last forwarded renewal that timed out, unless the leader has given a result since. */
+  #timedOut: { readonly atMs: number; readonly term: number | undefined } | undefined;
 
   constructor(ports: LeasePorts) {
     this.#ports = ports;
+  }
+
+  /** @internal Since when forwarded renewals have waited, or timed out, without any result from this term's leader. */
+  get unansweredSinceMs(): number | undefined {
+    const { clock, term } = this.#ports;
+    const last = this.#timedOut;
+    const hasFailed = last !== undefined && last.term === term?.() && clock.now() - last.atMs < timeoutRememberedMs;
+    return this.#forwardedCount > 0 || hasFailed ? this.#waitingSinceMs : undefined;
   }
 
   renew(id: bigint, done: (result: RenewOutcome) => void, options?: RenewOptions): void {
@@ -167,10 +181,15 @@ export class Leases {
   #forwardRenew(id: bigint, done: (result: RenewOutcome) => void, options?: RenewOptions): void {
     const { clock, forward } = this.#ports;
     if (forward === undefined) return done({ refusal: "noLeader" });
-    if (this.#forwardedCount++ === 0) this.unansweredSinceMs = clock.now();
+    this.#waitingSinceMs = this.unansweredSinceMs ?? clock.now();
+    this.#forwardedCount++;
+    const term = this.#ports.term?.();
     const ended = (result: RenewOutcome): void => {
-      if (--this.#forwardedCount === 0) this.unansweredSinceMs = undefined;
-      else if ("ttl" in result || result.refusal === "leaseNotFound") this.unansweredSinceMs = clock.now();
+      this.#forwardedCount--;
+      if ("ttl" in result || result.refusal === "leaseNotFound") {
+        this.#waitingSinceMs = clock.now();
+        this.#timedOut = undefined;
+      } else if (result.refusal === "timeout") this.#timedOut = { atMs: clock.now(), term };
       done(result);
     };
     forward.renew(id, ended, options);

@@ -65,6 +65,7 @@ export function makeLeases({ parts, scheduler, consensus, ownRequests, expiryClo
     counts: parts.metrics,
     lessor: parts.lessor,
     isLeader: () => leadership.isLeader,
+    term: () => parts.raft.term,
     confirmLeadership: (done) => leadership.confirm(done),
     isBeingRevoked: (id) => consensus.revocations.has(id),
     expiryClock,
@@ -85,6 +86,7 @@ export function makeLeaseLoop(
     clock,
     lessor,
     judgedAtMs: () => expiryClock.now(),
+    term: () => parts.raft.term,
     confirmLeadership: (done) => leadership.confirmByQuorum(done),
     isTransferring: () => leadership.isTransferring,
     revoke: (id, done) => {
