@@ -86,7 +86,6 @@ export function makeLeaseLoop(
     clock,
     lessor,
     judgedAtMs: () => expiryClock.now(),
-    term: () => parts.raft.term,
     confirmLeadership: (done) => leadership.confirmByQuorum(done),
     isTransferring: () => leadership.isTransferring,
     revoke: (id, done) => {
