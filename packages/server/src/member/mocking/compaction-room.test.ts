@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { startEtcd } from "../../index.js";
 import { CompactionDelay } from "../../maintenance/compaction-delay.js";
+import { cpuShortage } from "../../platform/process/cpu-shortage.js";
 import { BufferedBackend } from "../../storage/backend/buffered-backend.js";
 
 const mebibyte = 1 << 20;
-const { shouldWait } = CompactionDelay.prototype;
 
 test.each([
   [2048, true],
@@ -18,9 +18,8 @@ test.each([
   for (let i = 0; i < 2; i++) await post("put", { key: "a2V5" });
 
   vi.spyOn(BufferedBackend.prototype, "dataBytes").mockReturnValue(1024 * mebibyte);
-  const decision = vi.spyOn(CompactionDelay.prototype, "shouldWait").mockImplementation(function () {
-    return shouldWait.call(this, 1000);
-  });
+  vi.spyOn(cpuShortage, "isShort").mockReturnValue(true);
+  const decision = vi.spyOn(CompactionDelay.prototype, "shouldWait");
   expect((await post("compaction", { revision: 3 })).status).toBe(200);
   await expect.poll(() => decision.mock.results).not.toEqual([]);
   expect(decision.mock.results[0].value).toBe(waits);
