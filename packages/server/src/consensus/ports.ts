@@ -67,6 +67,8 @@ export interface ConsensusPorts {
   /** See `FastFailoverPorts`. */
   connectedSince(id: bigint): number | undefined;
   probe(id: bigint, done: (isRefused: boolean) => void): void;
+  /** See `WaitsPorts`. */
+  renewingSinceMs?(): number | undefined;
   /** See `PeerTransport.supportsRetries`. */
   supportsRetries(id?: bigint): boolean | undefined;
   /** See `LeadershipPorts.successor`. */

@@ -32,6 +32,7 @@ function member(change = {}) {
     ...{ raft: state, applier: state, heartbeatMs: 100, electionTimeoutMs: 1000, longWorkSlices: () => 0 },
     proposals: () => ({ last: state.proposed, finished: 0 }),
     readingSinceMs: () => state.readingSinceMs,
+    renewingSinceMs: () => state.renewingSinceMs,
     isCongested: () => state.isCongested,
   });
   waits.tick(5000, 100);
@@ -48,6 +49,8 @@ test.each([
   ["a proposal", { proposed: 1 }, 400, 0],
   ["a read", { readingSinceMs: 5100 }, 300, 0],
   ["a read from before this term", { readingSinceMs: 1000 }, 400, 0],
+  ["a renewal that is older than its read", { readingSinceMs: 5300, renewingSinceMs: 5200 }, 200, 0],
+  ["a renewal from before this term", { renewingSinceMs: 1000 }, 400, 0],
   ["an entry to write", { lastIndex: 6 }, 0, 400],
   ["an entry to apply", { index: 4 }, 0, 400],
 ])("the wait and the own delay of a follower with %s", (_name, change, waitMs, delayMs) => {

@@ -17,7 +17,7 @@ const recentWrites = { count: 3, timeouts: 60 };
 export interface WaitSample {
   /** Milliseconds since the tick before. */
   readonly idleMs: number;
-  /** Of a follower's oldest proposal, read or expected heartbeat. For a leader it is how long it keeps everybody waiting. */
+  /** Of a follower's oldest proposal, read, renewal or expected heartbeat. For a leader it is how long it keeps everybody waiting. */
   readonly waitMs: number;
   /** The longest delay that this member has caused itself. */
   readonly delayMs: number;
@@ -36,6 +36,8 @@ export interface WaitsPorts {
   proposals(): { readonly last: number; readonly finished: number };
   /** When the read that waits for its confirmation began. */
   readingSinceMs(): number | undefined;
+  /** See `LeaseForwarding.unansweredBatchesSinceMs`. */
+  renewingSinceMs(): number | undefined;
   /** Whether apply has to wait for a commit of the database. */
   isCongested(): boolean;
   /** Counts the further slices of large entries and of long reads. */
@@ -120,10 +122,11 @@ export class Waits {
   }
 
   #waitAsFollower(nowMs: number): number {
-    const readMs = nowMs - Math.max(this.#ports.readingSinceMs() ?? nowMs, this.#termSinceMs);
+    const sinceMs = Math.min(this.#ports.readingSinceMs() ?? nowMs, this.#ports.renewingSinceMs() ?? nowMs);
+    const requestMs = nowMs - Math.max(sinceMs, this.#termSinceMs);
     // The next heartbeat may have been due at any time since the tick that saw the last one.
     const silenceMs = nowMs - this.#heardAtMs + (this.#hasHeard ? 0 : this.#ports.heartbeatMs / 2);
-    return Math.max(this.#proposed.sample(this.#ports.proposals(), nowMs), readMs, silenceMs);
+    return Math.max(this.#proposed.sample(this.#ports.proposals(), nowMs), requestMs, silenceMs);
   }
 
   /** Leases wait for the leader's apply. It does not count while it works, since a successor would have the same work. */

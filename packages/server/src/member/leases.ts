@@ -41,6 +41,11 @@ export interface LeasePorts {
 export interface LeaseForwarding {
   renew(id: bigint, done: (result: RenewOutcome) => void, options?: RenewOptions): void;
   timeToLive(id: bigint, keys: boolean, done: (result: TimeToLiveOutcome) => void): void;
+  /**
+   * @internal Since when batches of renewals have waited without any response. A working leader responds to a batch at once,
+   * whereas a single renewal may have to wait for an entry.
+   */
+  unansweredBatchesSinceMs?(): number | undefined;
 }
 
 export interface RenewOptions {

@@ -200,6 +200,7 @@ export class MemberRuntime {
       connectedSince: (id) => transport?.connectedSince?.(id),
       probe: (id, done) => transport?.probe?.(id, done),
       successor: (ids) => this.preferredLeader.successor(ids),
+      renewingSinceMs: () => transport?.leases?.unansweredBatchesSinceMs?.(),
       supportsRetries: (id) => transport?.supportsRetries?.(id),
       maySendSnapshot: () => this.quarantine.may("sendCopy"),
       revision: () => this.#parts.mvcc.currentRevision(),

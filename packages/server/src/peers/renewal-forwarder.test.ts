@@ -45,7 +45,7 @@ function setup() {
   });
   const results = [];
   const send = (id, isUrgent = true) => forwarder.renew(id, (result) => results.push([id, result]), { isUrgent });
-  return { clock, leader, paths, results, send, routes };
+  return { clock, leader, paths, results, send, routes, forwarder };
 }
 
 const renewed = { ttl: 10 };
@@ -172,4 +172,37 @@ test("renewals of one lease share a single request only until it is sent", async
   posts[0].respond();
   await settle();
   expect([posts.length, ended]).toEqual([3, ["first", "second"]]);
+});
+
+test("batches count as unanswered until any of them gets a response", async () => {
+  const { clock, leader, send, forwarder } = setup();
+  leader.respond = () => ({ status: 503 });
+  await clock.advance(100);
+  send(1n);
+  await clock.advance(6000);
+  send(2n, false);
+  await clock.advance(2000);
+  expect(forwarder.unansweredSinceMs).toBe(100);
+  leader.respond = undefined;
+  await clock.advance(100);
+  expect(forwarder.unansweredSinceMs).toBeUndefined();
+});
+
+test("a lost batch does not count for longer than the leader has been silent", async () => {
+  const { clock, leader, send, forwarder } = setup();
+  leader.respond = () => ({ status: 503 });
+  send(1n);
+  await clock.advance(10);
+  send(2n, false);
+  leader.respond = undefined;
+  await clock.advance(25);
+  expect(forwarder.unansweredSinceMs).toBe(31);
+});
+
+test("a renewal that waits at the leader for an entry is not unanswered", async () => {
+  const { clock, leader, results, send, forwarder } = setup();
+  leader.revoking.add(1n);
+  send(1n);
+  await clock.advance(500);
+  expect([results, forwarder.unansweredSinceMs]).toEqual([[], undefined]);
 });

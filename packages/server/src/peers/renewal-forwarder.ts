@@ -39,11 +39,17 @@ export class RenewalForwarder {
   #timer: Timer | undefined;
   /** The last batch that was sent, until its first response. */
   #inFlight: readonly Renewal[] | undefined;
+  /** How many batches have had no first response, and since when none has had one. */
+  readonly #unanswered = { count: 0, sinceMs: 0 };
   /** The callers of the single requests that wait for a connection. A client that renews again thus adds nothing to a backlog. */
   readonly #queued = new Map<bigint, Renewal["done"][]>();
 
   constructor(lookup: LeaseLookup) {
     this.#lookup = lookup;
+  }
+
+  get unansweredSinceMs(): number | undefined {
+    return this.#unanswered.count > 0 ? this.#unanswered.sinceMs : undefined;
   }
 
   renew(id: bigint, done: (result: RenewOutcome) => void, { isUrgent }: RenewOptions = { isUrgent: true }): void {
@@ -73,13 +79,17 @@ export class RenewalForwarder {
 
   /** Never rejects. */
   async #sendBatch(batch: readonly Renewal[]): Promise<void> {
-    const deadlineMs = this.#lookup.clock.now() + this.#lookup.requestTimeoutMs;
+    const { clock, requestTimeoutMs } = this.#lookup;
+    const deadlineMs = clock.now() + requestTimeoutMs;
     const open = { renewals: batch, deadlineMs };
+    if (this.#unanswered.count++ === 0) this.#unanswered.sinceMs = clock.now();
     try {
       let takesBatches = await this.#ask(batchPath, open).finally(() => {
+        this.#unanswered.count--;
         if (this.#inFlight === batch) this.#inFlight = undefined;
         this.#flushIfUrgent();
       });
+      this.#unanswered.sinceMs = clock.now();
       if (takesBatches && open.renewals.length > 0) takesBatches = await this.#ask(waitingBatchPath, open);
       if (!takesBatches) for (const renewal of open.renewals) this.#sendSingle(renewal, deadlineMs);
     } catch (refusal) {
