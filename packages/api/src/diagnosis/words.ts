@@ -95,7 +95,7 @@ export const diagnosisWords = {
   foundClockBehind: (member: string, peer: string, seconds: number): string =>
     `The clock of ${member} is ${seconds} s behind that of ${peer}.`,
   moveLeaderAway: (leader: string, member: string): string =>
-    `${leader} leads, so this affects the other members' clients. Make ${member} the leader. If that fails and all other voters run, stop ${leader} instead.`,
+    `${leader} leads, so this affects the other members' clients. Make ${member} the leader. If that fails and all other voters run, stop ${leader} until another member leads.`,
   restoreOneVersion: (member: string): string =>
     `Restore every voter from one of those files (docs/operations/snapshots.md), and add any replicas again. That of ${member} has the most writes.`,
   foundOverdue: {
