@@ -240,6 +240,11 @@ export class Http2Connection {
     return this.#table.size;
   }
 
+  /** @internal Whether streams are open, and each is a call in which the client sends many messages. */
+  get hasOnlyClientStreams(): boolean {
+    return this.#table.size > 0 && this.#table.list(({ sink }) => sink.isClientStream !== true).length === 0;
+  }
+
   /** No new streams: we drain, the peer goes away, or it is over. */
   get closing(): boolean {
     return this.#over || this.#draining || this.#connectionFrames.peerGoingAway;

@@ -93,6 +93,11 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     this.#head = responseHead(request.contentType);
   }
 
+  /** @internal */
+  get isClientStream(): boolean {
+    return this.#request.handler.kind === "stream";
+  }
+
   /** Hands the call to its handler. */
   start(endStream: boolean): void {
     const { handler, timeoutMs } = this.#request;

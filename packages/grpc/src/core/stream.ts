@@ -20,6 +20,8 @@ export type StreamClosure =
 
 /** Receives what happens on a stream. Nothing is called after `onClosed`, nor after the owner has reset the stream. */
 export interface StreamSink {
+  /** @internal Whether it is a call in which the client sends many messages. */
+  readonly isClientStream?: boolean;
   /** A further header block: a server sees trailers, a client the response's headers and trailers. */
   onHeaders(block: HeaderBlock, endStream: boolean): void;
   /**

@@ -405,6 +405,30 @@ describe("slow and many clients", () => {
     expect(client.frames().at(-1)).toContain("goAway");
   });
 
+  it("closes connections with nothing but streams gradually, and one with another call at the end", async () => {
+    const ended = [];
+    let started = 0;
+    const note = (kind) => (call) => {
+      started++;
+      call.onCancel(() => ended.push(kind));
+      return { onMessage() {}, onHalfClose() {} };
+    };
+    const services = new Map([
+      ["/test.Echo/Stream", { kind: "stream", open: note("stream") }],
+      ["/test.Echo/Wait", { kind: "request", handle: note("request") }],
+    ]);
+    const { server, port } = await start({ services });
+    const stream = concat(clientPreface, settings(), headers(1, requestPairs("/test.Echo/Stream")));
+    const wait = concat(headers(3, requestPairs("/test.Echo/Wait")), data(3, message("x"), { endStream: true }));
+    new RawClient(port).socket.write(concat(stream, wait));
+    await until(() => started === 2);
+    for (let i = 0; i < 60; i++) new RawClient(port).socket.write(stream);
+    await until(() => started === 62);
+    await server.closeGradually(500);
+    expect(ended).toHaveLength(62);
+    expect(ended.indexOf("request")).toBeGreaterThanOrEqual(30);
+  });
+
   it("survives garbage", async () => {
     const { server, port } = await start({ http: collect });
     for (let type = 0; type < 12; type++) {

@@ -17,6 +17,7 @@ import { BoundPort, type PortPlace } from "./bound-port.js";
 import { ConnectionPlaces, type PlacesObserver, type TrackedConnection } from "./connection-places.js";
 import { AttachedServer } from "./deprecated.js";
 import { flushResponses } from "./flush-batch.js";
+import { closeGradually } from "./gradual-close.js";
 import { createHttp1Server } from "./http1.js";
 import { Http1Connection } from "./http1-connection.js";
 import { enableKeepAlive } from "./keep-alive.js";
@@ -93,6 +94,8 @@ const allProtocols = ["h2", "http/1.1"];
 const http1Only = ["http/1.1"];
 
 const noServices = grpcServices(new Map());
+
+const stopping = "the server is stopping";
 
 export class GrpcServer {
   readonly #services: GrpcServices;
@@ -221,6 +224,22 @@ export class GrpcServer {
     this.#http1?.close();
   }
 
+  /**
+   * As `close`, for a server whose clients can resume their streams at another one. If many connections have nothing but
+   * such streams, they are closed a few at a time before the end.
+   * @internal
+   */
+  async closeGradually(graceMs: number): Promise<void> {
+    const stop = closeGradually<Http2Connection>({
+      graceMs,
+      now: () => this.#timers.now(),
+      movable: () =>
+        [...this.#clients].flatMap(({ connection }) => (connection?.hasOnlyClientStreams ? connection : [])),
+      close: (connection) => connection.close(stopping),
+    });
+    await this.close(graceMs).finally(stop);
+  }
+
   #refusalAt(only: PortService["only"]): string | undefined {
     return only === "http" ? undefined : this.#options.refusal?.();
   }
@@ -338,7 +357,7 @@ export class GrpcServer {
     // HTTP/2 connections get a GOAWAY and close soon. The others are closed at once.
     for (const client of this.#clients) {
       if (client.connection === undefined) client.destroy();
-      else client.connection.close("the server is stopping");
+      else client.connection.close(stopping);
     }
   }
 }

@@ -185,12 +185,13 @@ export class ClientPorts {
     }
   }
 
-  /** Calls may go on for `graceMs`. */
-  async close(graceMs: number): Promise<void> {
+  /** Calls may go on for `graceMs`. Watches and renewals may end sooner if their clients can move to another member. */
+  async close(graceMs: number, { hasPeers = false }: { readonly hasPeers?: boolean } = {}): Promise<void> {
     this.#health.setServing(false);
     this.#gate.stop();
     this.#progress.stop();
-    await Promise.all([this.#server.close(graceMs), this.#metricsServer.close(0)]);
+    const closed = hasPeers ? this.#server.closeGradually(graceMs) : this.#server.close(graceMs);
+    await Promise.all([closed, this.#metricsServer.close(0)]);
     this.#quotas.stop();
     await (await this.#spans)?.close();
   }
