@@ -29,6 +29,11 @@ export class AcceptPriority {
     return this.#pause !== undefined;
   }
 
+  /** Whether connections have been arriving in each iteration, so that they may have waited for long. */
+  get isInBurst(): boolean {
+    return (this.#iterations ?? 0) > 1;
+  }
+
   afterPause(resume: () => void): void {
     this.#resumes.push(resume);
   }

@@ -1,3 +1,5 @@
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
 import { request as httpRequest } from "node:http";
 import { connect as connectHttp2 } from "node:http2";
 import { connect, createServer, type Socket } from "node:net";
@@ -427,6 +429,28 @@ describe("slow and many clients", () => {
     await server.closeGradually(500);
     expect(ended).toHaveLength(62);
     expect(ended.indexOf("request")).toBeGreaterThanOrEqual(30);
+  });
+
+  it("spends no handshake on the clients of a burst that have already given up", async () => {
+    const certificate = testCertificate();
+    let handshakes = 0;
+    const server = new GrpcServer({ services: echoTable() });
+    const tls = () => {
+      handshakes++;
+      return certificate;
+    };
+    const { port } = await server.listen({ host: "127.0.0.1", port: 0, tls });
+    closers.push(() => server.close(100));
+    // This process accepts nothing until the other one has ended.
+    const giveUp = `for (let i = 0; i < 50; i++) {
+      const socket = require("node:net").connect(${port}, "127.0.0.1");
+      socket.write(Buffer.of(22, 3, 1, 0, 1, 1), () => socket.destroy());
+    }`;
+    execFileSync(process.execPath, ["-e", giveUp]);
+    const client = connectTls({ port, host: "127.0.0.1", rejectUnauthorized: false });
+    closers.push(async () => void client.destroy());
+    await once(client, "secureConnect");
+    expect(handshakes).toBeLessThan(10);
   });
 
   it("survives garbage", async () => {

@@ -6,6 +6,7 @@
 
 import type { Socket } from "node:net";
 import { createServer, type TLSSocket, type TlsOptions, type Server as TlsServer } from "node:tls";
+import { acceptPriority } from "./accept-priority.js";
 import { clearTimeout, setImmediate, setTimeout } from "./real-timers.js";
 import { alertRecord, alertSecret, type TlsAlert } from "./tls-alert.js";
 
@@ -180,6 +181,9 @@ function alpnOptions(offered: NonNullable<TlsAcceptorOptions["protocols"]>): Tls
 /**
  * Waits for the first record, which is usually the whole ClientHello, or for bytes that are not a handshake. `heard`
  * sees the bytes, which stay in the socket. The timeout covers the whole wait and is not extended by partial input.
+ *
+ * A client may have given up while its connection waited to be accepted: gRPC's Go client also dials another server after
+ * 250 ms, and keeps the faster one. In a burst, the end of the input is therefore looked for before the expensive handshake.
  */
 function receiveHello(
   socket: Socket,
@@ -196,6 +200,12 @@ function receiveHello(
     socket.off("readable", onReadable);
     socket.off("close", stop);
   };
+  const handOver = (): void => {
+    if (isOver || socket.destroyed) return;
+    stop();
+    socket.unshift(received);
+    heard(received);
+  };
   const onReadable = (): void => {
     const chunk = socket.read() as Buffer | null;
     // A `readable` event without data means that the client has closed its side.
@@ -204,10 +214,11 @@ function receiveHello(
       return;
     }
     received = received.length === 0 ? chunk : Buffer.concat([received, chunk]);
-    if (received[0] === handshakeRecord && !holdsRecord(received)) return;
-    stop();
-    socket.unshift(received);
-    heard(received);
+    const isHandshake = received[0] === handshakeRecord;
+    if (isHandshake && !holdsRecord(received)) return;
+    // Node reads the end of the input in the iteration after the last bytes.
+    if (isHandshake && acceptPriority.isInBurst) setImmediate(() => setImmediate(handOver));
+    else handOver();
   };
   socket.on("readable", onReadable);
   socket.on("close", stop);
