@@ -13,13 +13,13 @@ function steps(openCount) {
 }
 
 test("a few connections stay until the end", () => {
-  expect(steps(10)).toEqual([...Array(69).fill(0), 10]);
+  expect(steps(50)).toEqual([...Array(69).fill(0), 50]);
 });
 
 test("more are closed at the pace, and as late as that allows", () => {
-  expect(steps(405)).toEqual([...Array(29).fill(0), 5, ...Array(40).fill(10)]);
+  expect(steps(102)).toEqual([...Array(58).fill(0), 2, ...Array(10).fill(5), 50]);
 });
 
 test("too many for the pace are spread over the whole time", () => {
-  expect(steps(7000)).toEqual(Array(70).fill(100));
+  expect(steps(6950)).toEqual([...Array(69).fill(100), 50]);
 });

@@ -7,8 +7,8 @@
 
 import { clearInterval, setInterval } from "./real-timers.js";
 
-/** A busy server completes about a hundred handshakes a second. */
-const pace = { stepMs: 100, connections: 10 } as const;
+/** A server that is short of CPU time completes about fifty handshakes a second, so that many may lose their streams at the end. */
+const pace = { stepMs: 100, connections: 5, atEnd: 50 } as const;
 
 export interface GradualClose<Connection> {
   /** The caller closes what is left after this time. */
@@ -32,5 +32,6 @@ export function closeGradually<Connection>({ graceMs, now, movable, close }: Gra
 /** How many of `openCount` connections are closed in this step. It exceeds the pace only if the time is too short. */
 export function dueCount(openCount: number, leftMs: number): number {
   const laterSteps = Math.max(1, Math.round(leftMs / pace.stepMs));
-  return Math.max(0, Math.min(openCount - laterSteps * pace.connections, Math.ceil(openCount / (laterSteps + 1))));
+  const earlyCount = openCount - pace.atEnd;
+  return Math.max(0, Math.min(earlyCount - (laterSteps - 1) * pace.connections, Math.ceil(earlyCount / laterSteps)));
 }

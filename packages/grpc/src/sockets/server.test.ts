@@ -424,11 +424,11 @@ describe("slow and many clients", () => {
     const wait = concat(headers(3, requestPairs("/test.Echo/Wait")), data(3, message("x"), { endStream: true }));
     new RawClient(port).socket.write(concat(stream, wait));
     await until(() => started === 2);
-    for (let i = 0; i < 60; i++) new RawClient(port).socket.write(stream);
-    await until(() => started === 62);
+    for (let i = 0; i < 90; i++) new RawClient(port).socket.write(stream);
+    await until(() => started === 92);
     await server.closeGradually(500);
-    expect(ended).toHaveLength(62);
-    expect(ended.indexOf("request")).toBeGreaterThanOrEqual(30);
+    expect(ended).toHaveLength(92);
+    expect(ended.indexOf("request")).toBeGreaterThanOrEqual(10);
   });
 
   it("spends no handshake on the clients of a burst that have already given up", async () => {
