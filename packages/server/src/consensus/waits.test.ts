@@ -11,6 +11,7 @@ test.each([
   const waits = new Waits({
     raft: { id: 1n, lead: 1n, term: 2, committed: 0, lastIndex: 0, stableIndex: 0 },
     applier: { index: 0 },
+    renewingSinceMs: () => undefined,
     ...{ heartbeatMs: 100, electionTimeoutMs: 1000, longWorkSlices: () => slices },
   });
   waits.tick(1000, idleMs);
@@ -49,12 +50,16 @@ test.each([
   ["a proposal", { proposed: 1 }, 400, 0],
   ["a read", { readingSinceMs: 5100 }, 300, 0],
   ["a read from before this term", { readingSinceMs: 1000 }, 400, 0],
-  ["a renewal that is older than its read", { readingSinceMs: 5300, renewingSinceMs: 5200 }, 200, 0],
-  ["a renewal from before this term", { renewingSinceMs: 1000 }, 400, 0],
   ["an entry to write", { lastIndex: 6 }, 0, 400],
   ["an entry to apply", { index: 4 }, 0, 400],
 ])("the wait and the own delay of a follower with %s", (_name, change, waitMs, delayMs) => {
   expect(member(change).sampleAt(5400)).toMatchObject({ waitMs, delayMs, silenceMs: 0 });
+});
+
+test("unanswered renewals count once they have waited for one and a half election timeouts in this term", () => {
+  const { waits, sampleAt } = member({ renewingSinceMs: 1000 });
+  expect([sampleAt(6400).waitMs, waits.renewalWaitMs]).toEqual([0, 0]);
+  expect([sampleAt(6500).waitMs, waits.renewalWaitMs]).toEqual([1500, 1500]);
 });
 
 test("a member's slowest write and a late tick are its own delay, for one tick", () => {

@@ -14,6 +14,12 @@ export const advantage = 4;
 /** So many writes to the WAL are remembered, for so many election timeouts after the last. */
 const recentWrites = { count: 3, timeouts: 60 };
 
+/**
+ * A renewal on a dead connection is repeated after two election timeouts. If its wait counted much sooner, the followers
+ * would replace a healthy leader just before that.
+ */
+const overdueRenewalTimeouts = 1.5;
+
 export interface WaitSample {
   /** Milliseconds since the tick before. */
   readonly idleMs: number;
@@ -48,6 +54,8 @@ export class Waits {
   latest: WaitSample = { idleMs: 0, waitMs: 0, delayMs: 0, silenceMs: 0, receivedBytes: 0 };
   /** When a tick was last late beside a large entry or a long read. Its clients would delay a successor as well. */
   overworkedAtMs: number = Number.NEGATIVE_INFINITY;
+  /** For how long a follower's renewals had had no response at the last tick. It is 0 until they are overdue. */
+  renewalWaitMs = 0;
   /** The age of the oldest uncommitted entry. It is 0 unless this member leads. */
   commitWaitMs = 0;
   readonly #ports: WaitsPorts;
@@ -101,6 +109,8 @@ export class Waits {
     const unappliedMs = this.#unapplied.sample({ last: raft.committed, finished: applier.index }, nowMs);
     const leads = raft.lead === raft.id;
     this.commitWaitMs = leads ? this.#uncommitted.sample({ last: raft.lastIndex, finished: raft.committed }, nowMs) : 0;
+    const renewalMs = this.#waitInTerm(this.#ports.renewingSinceMs(), nowMs);
+    this.renewalWaitMs = renewalMs >= overdueRenewalTimeouts * this.#ports.electionTimeoutMs ? renewalMs : 0;
     this.latest = {
       idleMs,
       waitMs: leads ? this.#waitAsLeader(nowMs, unappliedMs) : this.#waitAsFollower(nowMs),
@@ -121,12 +131,15 @@ export class Waits {
     for (const backlog of [this.#proposed, this.#uncommitted, this.#unwritten]) backlog.clear();
   }
 
+  #waitInTerm(sinceMs: number | undefined, nowMs: number): number {
+    return nowMs - Math.max(sinceMs ?? nowMs, this.#termSinceMs);
+  }
+
   #waitAsFollower(nowMs: number): number {
-    const sinceMs = Math.min(this.#ports.readingSinceMs() ?? nowMs, this.#ports.renewingSinceMs() ?? nowMs);
-    const requestMs = nowMs - Math.max(sinceMs, this.#termSinceMs);
+    const readMs = this.#waitInTerm(this.#ports.readingSinceMs(), nowMs);
     // The next heartbeat may have been due at any time since the tick that saw the last one.
     const silenceMs = nowMs - this.#heardAtMs + (this.#hasHeard ? 0 : this.#ports.heartbeatMs / 2);
-    return Math.max(this.#proposed.sample(this.#ports.proposals(), nowMs), requestMs, silenceMs);
+    return Math.max(this.#proposed.sample(this.#ports.proposals(), nowMs), readMs, this.renewalWaitMs, silenceMs);
   }
 
   /** Leases wait for the leader's apply. It does not count while it works, since a successor would have the same work. */

@@ -33,7 +33,7 @@ function voter(change = {}) {
       ...{ heartbeatMs: 100, electionTimeoutMs: 1000, raft: state },
       membership: { voters: () => state.voters.map((id) => ({ id })) },
       consensus: {
-        waits: { latest: state, overworkedAtMs: state.overworkedAtMs },
+        waits: { latest: state, overworkedAtMs: state.overworkedAtMs, renewalWaitMs: state.renewalWaitMs },
         forcedElection: election,
         isCopyingDatabase: state.isCopyingDatabase,
         askForLead: () => did.askedAt.push(clock.now()),
@@ -214,6 +214,15 @@ describe("a follower that is served, and whose fellow cannot reach the leader,",
 });
 
 describe("probes", () => {
+  test.each([
+    ["only this follower's renewals are overdue", { renewalWaitMs: 1000 }, true],
+    ["its renewals are not overdue", { renewalWaitMs: 0 }, false],
+    ["its fellow waits too", { renewalWaitMs: 1000, incoming: { 3: waiting } }, false],
+  ])("keep or close their connections when %s", async (_, change, closes) => {
+    const { did } = await voterAt(300, { responses: { 3: calm }, ...change });
+    expect(did.probes.map(({ closesConnection }) => closesConnection)).toEqual([closes, closes]);
+  });
+
   test.each([
     ["a follower that is served", { waitMs: 200 }],
     ["a leader that keeps nobody waiting", { lead: 2n, waitMs: 200, incoming: { 3: waiting } }],

@@ -28,6 +28,8 @@ export interface Probe {
   readonly progress: ProgressReport;
   readonly paddedBytes?: number;
   readonly timeoutMs?: number;
+  /** Its connection is not used again, so that further probes show whether new connections work. */
+  readonly closesConnection?: boolean;
 }
 
 export interface TakeoverPorts {
@@ -200,9 +202,12 @@ export class Takeover {
   }
 
   #send(id: bigint, paddedBytes: number): ReturnType<SharedPreference["probe"]> {
-    const { memberId: from, electionTimeoutMs } = this.#ports;
+    const { memberId: from, clock, consensus, electionTimeoutMs } = this.#ports;
     const timeoutMs = probeTimeouts * electionTimeoutMs;
-    return this.#shared.probe(id, { from, progress: this.report, paddedBytes, timeoutMs });
+    // Renewals may need a new connection, while the probes pass over an old one. A quorum that waits needs no such evidence.
+    const isAlone = this.#episode !== undefined && !this.#hasWaitingFellow(this.#episode, clock.now());
+    const closesConnection = isAlone && consensus.waits.renewalWaitMs > 0;
+    return this.#shared.probe(id, { from, progress: this.report, paddedBytes, timeoutMs, closesConnection });
   }
 
   #noteReport(episode: Episode, id: bigint, report: ProgressReport): void {

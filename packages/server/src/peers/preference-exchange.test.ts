@@ -84,3 +84,12 @@ test.each([
   expect([response.status, response.headers.connection]).toEqual([status, connection]);
   expect(respond).toHaveBeenCalledTimes(status === 200 ? 1 : 0);
 });
+
+test.each([
+  [true, "close"],
+  [false, undefined],
+])("the header of a probe that closes its connection: %s", async (closesConnection, connection) => {
+  const post = vi.fn(async () => ({ status: 404 }));
+  await exchangePreference({ post }, { ...request, probe: { from: 5n, progress, closesConnection } });
+  expect(post.mock.calls[0][0].headers.connection).toBe(connection);
+});

@@ -29,7 +29,12 @@ export function exchangePreference(
   const text = JSON.stringify({ pauses: pausesToJson(pauses), ...report });
   const request = {
     method: "POST",
-    headers: { "content-type": "application/json", "x-etcd-cluster-id": hexId(clusterId), "x-raft-to": hexId(to) },
+    headers: {
+      "content-type": "application/json",
+      "x-etcd-cluster-id": hexId(clusterId),
+      "x-raft-to": hexId(to),
+      ...(probe?.closesConnection === true && { connection: "close" }),
+    },
     body: new TextEncoder().encode(text.padEnd(probe?.paddedBytes ?? 0)),
     timeoutMs: probe?.timeoutMs ?? timeoutMs,
     responseBytesMax,
