@@ -16,7 +16,10 @@ export function progressSteps(finding: Finding, context: RemedyContext): readonl
     case "slowProgress":
       return [...moveLeaderSteps(context, [finding.member]), advise(words.steps.checkLeader)];
     case "overdue": {
-      if (finding.work === "renewal") return [advise(words.steps.checkNewConnections)];
+      if (finding.work === "renewal") {
+        const leader = context.state.members.filter(({ id }) => id === leaderOf(context.state));
+        return [...moveLeaderSteps(context, leader), advise(words.steps.checkNewConnections)];
+      }
       const isOfDisk = finding.work === "log" || finding.work === "database";
       const text = isOfDisk ? words.steps.checkDisk : words.steps.checkMember;
       return [...moveLeaderSteps(context, [finding.member]), advise(text)];
@@ -74,7 +77,7 @@ export function moveLeaderSteps(context: RemedyContext, suspects: readonly Repor
 }
 
 function isOfCalls(finding: ProgressFinding): boolean {
-  return finding.kind === "overdue" && (finding.work === "read" || finding.work === "proposal");
+  return finding.kind === "overdue" && ["read", "proposal", "renewal"].includes(finding.work);
 }
 
 function snapshotCommands(context: RemedyContext, members: readonly ReportedMember[]): readonly string[] {

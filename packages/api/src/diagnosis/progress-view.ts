@@ -36,6 +36,8 @@ export interface ProgressView {
   readonly positions: readonly Position[];
   /** This and the rest are absent when the member is watched from outside. */
   readonly electionSeconds?: number | undefined;
+  /** The age of the oldest call that waits for the leader, or of a leader's oldest uncommitted entry. */
+  readonly oldestCallSeconds?: number | undefined;
   /** Absent until the first test of its links has ended. */
   readonly links?: readonly LinkView[] | undefined;
   readonly strangers?: Strangers | undefined;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { diagnosisWords, findingsIn, ProgressLog, remedyFor, sentence } from "../internal.js";
+import { diagnosisWords, findingsIn, ProgressLog, pairsIn, remedyFor, sentence } from "../internal.js";
 
 const ids = ["1", "2", "3"];
 const quick = { large: "quick", largeSeconds: 0.01 };
@@ -94,6 +94,8 @@ test.each([
     "2",
   ],
   ["a follower can dial neither of its peers", [{}, {}, { view: { connected: [] } }], undefined],
+  ["a follower's renewals get no response", [{}, waits({ renewal: 2.3 })], "3"],
+  ["the renewals of both followers get no response", [{}, waits({ renewal: 7 }), waits({ renewal: 7 })], "2"],
   ["a follower is faulty", [{}, waits({ log: 2.3 })], undefined],
   ["the faulty leader has handed over meanwhile", [{ ...waits({ log: 2.3 }), isLeader: false }], undefined],
 ])("the target of move-leader when %s", (_, changes, target) => {
@@ -121,4 +123,11 @@ test("proposals are overdue only while nothing is applied", () => {
   log.proposals({ pending: 5, appliedIndex: 2 }, 2400);
   expect(log.view(2500)).toMatchObject({ waitSeconds: { proposal: 0.5 }, longestWaitSeconds: { proposal: 2 } });
   expect(new ProgressLog(2500, log).view(3000)).toMatchObject({ waitSeconds: { proposal: 1 }, hasApplied: false });
+});
+
+test.each([
+  ["has not reported its test", { links: undefined }, "unknown"],
+  ["cannot test its links", { links: undefined, electionSeconds: undefined }, "quick"],
+])("the links of a member that %s", (_, change, large) => {
+  expect(pairsIn(stateOf(change)).map((pair) => pair.large)).toEqual([large, large, "quick"]);
 });

@@ -174,6 +174,9 @@ function pairOf(one: ReportedMember, other: ReportedMember): Pair {
     const isExplained = late > Math.min(worst.largeSeconds, largeTestSeconds / 2);
     return { ends, large: isExplained ? "unknown" : worst.large, seconds: worst.largeSeconds };
   }
+  // A link may be slow in only one direction, and then delays the report of that direction's test too.
+  const testingCount = ends.filter(({ probe }) => probe.view?.progress?.electionSeconds !== undefined).length;
+  if (links.length < testingCount) return { ends, large: "unknown", seconds: 0 };
   // On a short link, TCP repairs the losses within a large request quickly, but not the loss of a lone packet.
   const delayed = Math.max(...links.map(({ delayedSeconds = 0 }) => delayedSeconds)) - 2 * late;
   return delayed >= delayedSecondsMax

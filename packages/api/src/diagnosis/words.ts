@@ -83,7 +83,7 @@ export const diagnosisWords = {
   foundSlowLink: (member: string, peers: string): string =>
     `Messages between ${member} and ${peers} are many times slower than between other members. The link probably loses packets or has little bandwidth.`,
   foundLargeLost: (member: string, peers: string): string =>
-    `Small messages pass between ${member} and ${peers}, but large ones do not. The likely cause is a wrong MTU, or else heavy packet loss.`,
+    `Small messages pass between ${member} and ${peers}, but large ones do not. The likely cause is a wrong MTU, or else heavy packet loss or very little bandwidth.`,
   foundDiverged: (members: string, ahead: string): string =>
     `The members' data differ: at the same log index, the revision is lower on ${members} than on ${ahead}. They were probably restored from different snapshots.`,
   foundStrangers: (member: string, callers: number, requests: number): string =>
@@ -230,7 +230,8 @@ export const diagnosisWords = {
     checkNewConnections: "Check that it can open new connections to the leader's peer URL, and check the leader's log.",
     checkCpu: "Check its CPU limit, its disks, swapping, and what else runs on its host.",
     checkBandwidth: "Check the packet loss, the bandwidth and the other traffic between the peer URLs.",
-    checkMtu: "Compare the MTU of the hosts with that of each tunnel and switch between their peer URLs.",
+    checkMtu:
+      "Compare the MTU of the hosts with that of each tunnel and switch between their peer URLs. If they agree, check the packet loss and the bandwidth.",
     saveVersions: "Stop the clients, and save each version of the data:",
     leaveOwnCluster:
       "Run doctor on another machine of the cluster that you expect. If that lists this member too, stop this member and its clients, and keep its data directory, which has the writes since its start. Then replace it in that cluster (docs/operations/replace.md, or kubeadm.md).",

@@ -40,13 +40,17 @@ function describeWork(state: ClusterState): readonly CheckResult[] {
   return [result("progress", "ok", `Linearizable reads succeed on ${namesOf(served)}, and no proposal is overdue.`)];
 }
 
-/** Work that has waited for most of the watch may not be overdue yet, but it was not seen to end. */
+/**
+ * Work that has waited for most of the watch may not be overdue yet, but it was not seen to end. That also holds for a call
+ * behind a backlog, which can time out although entries are applied.
+ */
 function hasWorked({
   hasRead,
   watchedSeconds,
+  oldestCallSeconds = 0,
   waitSeconds: { proposal = 0, log = 0, renewal = 0 },
 }: ProgressView): boolean {
-  return hasRead && Math.max(proposal, log, renewal) <= watchedSeconds * 0.75;
+  return hasRead && Math.max(proposal, log, renewal, oldestCallSeconds) <= watchedSeconds * 0.75;
 }
 
 function describeStorage(state: ClusterState): readonly CheckResult[] {

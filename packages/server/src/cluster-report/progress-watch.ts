@@ -60,7 +60,8 @@ export class ProgressWatch {
     const own = { isLeader, logWriteSeconds, electionSeconds: electionTimeoutMs / 1000, links: watch.links };
     const seen = watch.log.view(nowMs);
     const pauses = Math.max(seen.pauses, lastHour.recentPauses(nowMs));
-    return { ...seen, ...own, pauses, strangers: metrics.strangers.view(nowMs) };
+    const oldestCallSeconds = Math.round(this.#member.oldestWaitMs) / 1000;
+    return { ...seen, ...own, pauses, oldestCallSeconds, strangers: metrics.strangers.view(nowMs) };
   }
 
   stop(): void {

@@ -315,6 +315,11 @@ export class Member {
     return this.#database.database.openReads;
   }
 
+  /** @internal See `WaitSample.waitMs`. */
+  get oldestWaitMs(): number {
+    return this.#consensus.waits.latest.waitMs;
+  }
+
   /** @internal See `Waits.recentWritesMs`. */
   get recentLogWritesMs(): readonly number[] | undefined {
     return this.#consensus.waits.recentWritesMs(this.clock.now());

@@ -144,3 +144,15 @@ test.each([
   const results = [{ check, severity: "warning", message: "", steps: [] }];
   expect(diagnosisText({ status: "warning", state: { members: [] }, results })).toContain(`\n${verdict}\n`);
 });
+
+test.each([
+  [0.5, "ok"],
+  [5, "unknown"],
+])(
+  "progress when entries are applied, and the oldest call has waited for %d s",
+  async (oldestCallSeconds, severity) => {
+    const state = await watched(() => ({}));
+    Object.assign(state.members[1].probe.view.progress, { oldestCallSeconds });
+    expect(checkProgress(state, []).find(({ check }) => check === "progress").severity).toBe(severity);
+  },
+);
