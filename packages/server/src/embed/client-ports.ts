@@ -77,6 +77,7 @@ export interface ClientAccess {
 export class ClientPorts {
   readonly #env: Env;
   readonly #config: MemberConfig;
+  readonly #member: Pick<Member, "memberId" | "membership">;
   readonly #health = new HealthService();
   readonly #server: GrpcServer;
   #isServing = false;
@@ -93,6 +94,7 @@ export class ClientPorts {
   constructor(env: Env, config: MemberConfig, member: Member, { ports, tls, auditLines }: ClientAccess) {
     this.#env = env;
     this.#config = config;
+    this.#member = member;
     this.#ports = ports;
     this.#tls = tls;
     const pressure = new ClientPressure(env, member.metrics, memoryLimitOf(config), countReceivedBytes);
@@ -186,11 +188,13 @@ export class ClientPorts {
   }
 
   /** Calls may go on for `graceMs`. Watches and renewals may end sooner if their clients can move to another member. */
-  async close(graceMs: number, { hasPeers = false }: { readonly hasPeers?: boolean } = {}): Promise<void> {
+  async close(graceMs: number): Promise<void> {
     this.#health.setServing(false);
     this.#gate.stop();
     this.#progress.stop();
-    const closed = hasPeers ? this.#server.closeGradually(graceMs) : this.#server.close(graceMs);
+    const { membership, memberId } = this.#member;
+    const hasOtherVoter = membership.voters().some(({ id }) => id !== memberId);
+    const closed = hasOtherVoter ? this.#server.closeGradually(graceMs) : this.#server.close(graceMs);
     await Promise.all([closed, this.#metricsServer.close(0)]);
     this.#quotas.stop();
     await (await this.#spans)?.close();

@@ -128,9 +128,7 @@ async function runMember({ world, config, access, rootPassword }: Surroundings, 
       await member.resignToStop();
       await tasks.stop();
       await stopChecks(assembled);
-      await clients.close(requestTimeoutMs(config), {
-        hasPeers: member.membership.voters().some(({ id }) => id !== member.memberId),
-      });
+      await clients.close(requestTimeoutMs(config));
       await continuousBackup?.stop(); // After the last write of a client.
       await member.stop();
       if (!config.memory) await saveJournal(env, config.dataDir, member);
