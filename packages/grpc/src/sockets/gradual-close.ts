@@ -7,14 +7,14 @@
 
 import { clearInterval, setInterval } from "./real-timers.js";
 
-/** A server that is short of CPU time completes about fifty handshakes a second, so that many may lose their streams at the end. */
+/** A server that is short of CPU time completes about fifty handshakes a second. So fifty connections may stay until the end. */
 const pace = { stepMs: 100, connections: 5, atEnd: 50 } as const;
 
 export interface GradualClose<Connection> {
   /** The caller closes what is left after this time. */
   readonly graceMs: number;
   now(): number;
-  /** The open connections whose clients can go on elsewhere. */
+  /** The open connections whose calls could be resumed at another server. */
   movable(): readonly Connection[];
   close(connection: Connection): void;
 }

@@ -187,7 +187,7 @@ export class ClientPorts {
     }
   }
 
-  /** Calls may go on for `graceMs`. Watches and renewals may end sooner if their clients can move to another member. */
+  /** Calls may go on for `graceMs`. Watches and renewals may end sooner if the cluster has another voter. */
   async close(graceMs: number): Promise<void> {
     this.#health.setServing(false);
     this.#gate.stop();
