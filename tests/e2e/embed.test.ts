@@ -6,9 +6,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { connect, EtcdClient } from "@etcd-ts/client";
+import { GrpcServer } from "@etcd-ts/grpc";
 import { type EmbeddedEtcd, etcdForTests, startEtcd } from "@etcd-ts/server";
 import * as hooks from "vitest";
-import { afterEach, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test, vi } from "vitest";
+import { freePorts } from "../../harness/ports.js";
 import { repository } from "../../harness/repository.js";
 
 const anyPort = "http://127.0.0.1:0";
@@ -46,6 +48,28 @@ test("several members run in one process, each with a client that is ready", asy
   for (const [i, { client }] of all.entries()) await client.keyspace("a/").put("b", String(i));
   const values = await Promise.all(all.map(({ client }) => client.keyspace("a/").get("b")));
   expect(values.map((entry) => entry?.value)).toEqual(["0", "1", "2"]);
+});
+
+test("a member closes its connections gradually only if another voter can take the clients", async () => {
+  const closeGradually = vi.spyOn(GrpcServer.prototype, "closeGradually");
+  closers.push(() => closeGradually.mockRestore());
+  await (await start({ memory: true })).close();
+  expect(closeGradually).not.toHaveBeenCalled();
+
+  const directory = mkdtempSync(join(tmpdir(), "etcd-ts-embed-"));
+  closers.push(() => rmSync(directory, { recursive: true }));
+  const urls = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+  const startVoter = (url: string, i: number) =>
+    start({
+      name: `m${i}`,
+      dataDir: join(directory, `m${i}`),
+      "listen-peer-urls": url,
+      "initial-advertise-peer-urls": url,
+      "initial-cluster": `m0=${urls[0]},m1=${urls[1]}`,
+    });
+  const [first] = await Promise.all(urls.map(startVoter));
+  await first?.close();
+  expect(closeGradually).toHaveBeenCalledOnce();
 });
 
 test("a directory's data are there again at the next start, at whatever port", async () => {
