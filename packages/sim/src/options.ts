@@ -93,7 +93,7 @@ export interface SimOptions {
   readonly faults: readonly FaultKind[];
   /** Whether members have to wait for a processor again and again, as beside many busy processes. */
   readonly starved: boolean;
-  /** Whether the members are told that they are short of CPU time, so that they work in longer slices. */
+  /** Whether the members' clocks report that they are short of CPU time. */
   readonly isShortOfCpu: boolean;
   /** Virtual milliseconds between faults, on average. */
   readonly faultIntervalMs: number;

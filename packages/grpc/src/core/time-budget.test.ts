@@ -3,11 +3,11 @@ import { TimeBudget } from "./time-budget.js";
 
 const shares = ["reading", "apply", "queues", "sending"];
 
-function setUp({ isShortOfCpu = false, heartbeatMs = 100, electionTimeoutMs = 1000 } = {}) {
+function setUp({ heartbeatMs = 100, electionTimeoutMs = 1000 } = {}) {
   let nowMs = 0;
   const deferred = [];
   const defer = (callback) => deferred.push(callback);
-  const budget = new TimeBudget({ now: () => nowMs, defer, isShortOfCpu: () => isShortOfCpu });
+  const budget = new TimeBudget({ now: () => nowMs, defer });
   budget.configure({ heartbeatMs, electionTimeoutMs });
   /** The busy shares take all that they may. Returns what each took. */
   const iterate = (otherMs, busy = shares) => {
@@ -25,44 +25,34 @@ function setUp({ isShortOfCpu = false, heartbeatMs = 100, electionTimeoutMs = 10
 }
 
 test.each([
-  [0, false, 2],
-  [18, false, 10],
-  [58, false, 30],
-  [1000, false, 40],
-  [48, true, 25],
-  [58, true, 60],
-  [1000, true, 120],
-])("beside %i ms of other work (short of CPU time: %s), the queues get %i ms", (otherMs, isShortOfCpu, ms) => {
-  expect(setUp({ isShortOfCpu }).settle(otherMs, ["queues"])).toEqual([ms]);
+  [0, 2],
+  [18, 10],
+  [58, 30],
+  [1000, 40],
+])("beside %i ms of other work, the queues get %i ms", (otherMs, ms) => {
+  expect(setUp().settle(otherMs, ["queues"])).toEqual([ms]);
 });
 
 test("the shares do not make each other grow, and shrink as soon as the other work ends", () => {
-  const { iterate, settle } = setUp({ isShortOfCpu: true });
+  const { iterate, settle } = setUp();
   const alone = settle(0);
   expect(alone).toEqual([20, 18, 18, 10]);
-  expect(settle(1000)).toEqual([60, 90, 120, 30]);
+  expect(settle(1000)).toEqual([20, 30, 40, 10]);
   iterate(0);
   expect(iterate(0)).toEqual(alone);
 });
 
 test.each([
-  [100, 1000, 100, 300],
-  [100, 500, 100, 150],
-  [50, 5000, 50, 1500],
-  [10, 100, 20, 30],
-  [1, 5, 20, 20],
-  [10_000, 50_000, 10_000, 15_000],
-])(
-  "heartbeats of %i ms and elections after %i ms give caps of %i and %i ms",
-  (heartbeatMs, electionTimeoutMs, ...caps) => {
-    const sums = [false, true].map((isShortOfCpu) =>
-      setUp({ heartbeatMs, electionTimeoutMs, isShortOfCpu })
-        .settle(1e6)
-        .reduce((sum, ms) => sum + ms),
-    );
-    expect(sums).toEqual(caps);
-  },
-);
+  [100, 1000, 100],
+  [100, 500, 50],
+  [50, 5000, 50],
+  [10, 100, 20],
+  [1, 5, 20],
+  [10_000, 50_000, 5000],
+])("heartbeats of %i ms and elections after %i ms give a cap of %i ms", (heartbeatMs, electionTimeoutMs, capMs) => {
+  const taken = setUp({ heartbeatMs, electionTimeoutMs }).settle(1e6);
+  expect(taken.reduce((sum, ms) => sum + ms)).toBe(capMs);
+});
 
 test("a calm loop costs no callback, and a busy one none after its work has ended", () => {
   const { budget, deferred, iterate, settle } = setUp();

@@ -17,17 +17,16 @@ export const shares: Readonly<Record<Share, { readonly msMin: number; readonly p
 const names = Object.keys(shares) as Share[];
 /** One garbage collection can take this long, so a lower cap would only cost throughput. */
 const capMsMin = 20;
-/** The cap of an overloaded iteration, in percent of the election timeout. */
-const overloadPercent = 30;
+/** So many iterations that reach the cap fit into an election timeout. */
+const iterationsPerElectionMin = 10;
 
 assert(names.reduce((sum, name) => sum + shares[name].percent, 0) === 100, "the shares add up to the cap");
-assert(3 * overloadPercent < 100, "three overloaded iterations fit into an election timeout");
+assert(capMsMin * shares.queues.percent >= 100 * shares.queues.msMin, "one slice fits into the queues' share");
 
 export interface BudgetClock {
   now(): number;
   /** Runs `callback` at the end of the iteration. */
   defer(callback: () => void): void;
-  isShortOfCpu?(): boolean;
 }
 
 export interface BudgetSettings {
@@ -36,32 +35,30 @@ export interface BudgetSettings {
 }
 
 export class TimeBudget {
-  isShortOfCpu: () => boolean = () => this.#clock.isShortOfCpu?.() === true;
   readonly #clock: BudgetClock;
   /** Since the end of the last measured iteration. A calm loop is not measured, since that takes a callback. */
   readonly #usedMs: Record<Share, number> = { reading: 0, apply: 0, queues: 0, sending: 0 };
-  #limits = limitsOf({ heartbeatMs: 100, electionTimeoutMs: 1000 });
+  #capMs = 100;
   #measuredFromMs: number | undefined;
   /** The length of the last iteration, without what the shares took beyond their minimums. */
   #loadMs = 0;
-  #isOverloaded = false;
 
   constructor(clock: BudgetClock) {
     this.#clock = clock;
   }
 
-  configure(settings: BudgetSettings): void {
-    this.#limits = limitsOf(settings);
+  configure({ heartbeatMs, electionTimeoutMs }: BudgetSettings): void {
+    this.#capMs = Math.max(capMsMin, Math.min(heartbeatMs, electionTimeoutMs / iterationsPerElectionMin));
   }
 
-  /** The share's part of this iteration's cap. */
+  /** The share's part of the cap. */
   maxMs(share: Share): number {
-    return ((this.#isOverloaded ? this.#limits.overloadCapMs : this.#limits.capMs) * shares[share].percent) / 100;
+    return (this.#capMs * shares[share].percent) / 100;
   }
 
   /** What the share has left of this iteration. */
   leftMs(share: Share): number {
-    const wantedMs = Math.max(shares[share].msMin, this.#isOverloaded ? this.#loadMs : this.#loadMs / 2);
+    const wantedMs = Math.max(shares[share].msMin, this.#loadMs / 2);
     return Math.min(wantedMs, this.maxMs(share)) - this.#usedMs[share];
   }
 
@@ -97,15 +94,7 @@ export class TimeBudget {
       this.#usedMs[share] = 0;
     }
     this.#loadMs = loadMs;
-    this.#isOverloaded = loadMs > this.#limits.capMs / 2 && this.isShortOfCpu();
     this.#measuredFromMs = undefined;
     if (isBusy) this.measure();
   };
-}
-
-function limitsOf({ heartbeatMs, electionTimeoutMs }: BudgetSettings): { capMs: number; overloadCapMs: number } {
-  const overloadCapMs = Math.max(capMsMin, (electionTimeoutMs * overloadPercent) / 100);
-  const capMs = Math.min(Math.max(capMsMin, heartbeatMs), overloadCapMs);
-  assert(capMs * shares.queues.percent >= 100 * shares.queues.msMin, "one slice fits into the queues' share");
-  return { capMs, overloadCapMs };
 }

@@ -65,8 +65,7 @@ test.each([
   async (otherMs, expected) => {
     let [nowMs, flushed] = [0, 0];
     const now = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
-    const isShort = vi.spyOn(loopBudget, "isShortOfCpu").mockReturnValue(false);
-    for (const mock of [now, isShort]) onTestFinished(() => mock.mockRestore());
+    onTestFinished(() => now.mockRestore());
     loopBudget.configure({ heartbeatMs: 100, electionTimeoutMs: 1000 });
     const flushes = new FlushBatch();
     const full = { flush: () => void (++flushed < 400 && flushes.refill(full)) };

@@ -98,12 +98,11 @@ test.each([
 function backlog(count) {
   const store = new StoreFixture();
   const deferred = [];
-  const state = { nowMs: 0, applied: 0, isShortOfCpu: true };
+  const state = { nowMs: 0, applied: 0 };
   const ports = {
     unitsPerIteration: 100_000,
     clock: {
       now: () => state.nowMs,
-      isShortOfCpu: () => state.isShortOfCpu,
       defer: (callback) => deferred.push(callback),
     },
     machine: store.machine,
@@ -125,12 +124,8 @@ function backlog(count) {
   return { store, deferred, state, entries, applier: new Applier(ports, { index, term: 1, confState: {} }) };
 }
 
-test.each([
-  [30, false],
-  [90, true],
-])("a slice grows with the other work before it, from 10 to %i ms (short of CPU time: %s)", (msMax, isShortOfCpu) => {
+test("a slice grows with the other work before it, from 10 to 30 ms", () => {
   const { deferred, state, entries, applier } = backlog(200);
-  state.isShortOfCpu = isShortOfCpu;
   applier.enqueue(entries, () => {});
   const slices = [1, 30, 500, 0].map((otherMs) => {
     const before = state.applied;
@@ -138,20 +133,20 @@ test.each([
     for (const callback of deferred.splice(0)) callback();
     return state.applied - before;
   });
-  expect(slices).toEqual([10, 20, msMax, 10]);
+  expect(slices).toEqual([10, 20, 30, 10]);
 });
 
 test("the batches of one iteration share apply's time", () => {
   const { deferred, state, entries, applier } = backlog(200);
-  applier.enqueue(entries.slice(0, 40), () => {});
+  applier.enqueue(entries.slice(0, 20), () => {});
   state.nowMs += 500;
   for (const callback of deferred.splice(0)) callback();
-  const applied = [40, 80].map((from) => {
+  const applied = [20, 30].map((from) => {
     state.nowMs += 500;
-    applier.enqueue(entries.slice(from, from + 40), () => {});
+    applier.enqueue(entries.slice(from, from + 10), () => {});
     return state.applied;
   });
-  expect(applied).toEqual([80, 10 + 90]);
+  expect(applied).toEqual([30, 10 + 30]);
 });
 
 test("fetches stay ahead of an apply that is far behind, beyond the entries that Raft has handed over", () => {

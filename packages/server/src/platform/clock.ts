@@ -14,8 +14,6 @@ let deferred: (() => void)[] = [];
 /** Within `asOwnIteration`, whose end does what an immediate would. */
 let isIterationOpen = false;
 
-loopBudget.isShortOfCpu = () => cpuShortage.isShort();
-
 /** Node's clocks and timers. */
 export const nodeClock: Clock = {
   now: () => performance.now(),

@@ -18,7 +18,7 @@ beforeEach(() => {
   nowMs = 0;
   deferred = [];
   usedMs = {};
-  clock = { now: () => nowMs, isShortOfCpu: () => true, defer: (callback) => void deferred.push(callback) };
+  clock = { now: () => nowMs, defer: (callback) => void deferred.push(callback) };
   metrics = new QueueMetrics();
   scheduler = new Scheduler(clock, metrics);
 });
@@ -71,7 +71,7 @@ describe("the scheduler", () => {
   test.each([
     [0, 2],
     [20, 10],
-    [1000, 120],
+    [1000, 40],
   ])("after %i ms of unscheduled work gives the queues %i ms", (busyMs, expectedMs) => {
     keepBusy("background", "background", 2);
     spend("writes", busyMs);
@@ -80,17 +80,18 @@ describe("the scheduler", () => {
   });
 
   test("keeps gets within the share of the queues", () => {
-    clock.isShortOfCpu = () => false;
     keepBusy("gets", "gets", 1);
     spend("writes", 1000);
     expect(iterate()).toBe(40);
   });
 
-  test("divides an overloaded iteration among gets, lists and watchers by weight", () => {
+  test("divides a long iteration among gets, lists and watchers by weight", () => {
     for (const queue of ["gets", "bulk", "watch-sync"] as const) keepBusy(queue, queue, 1);
-    spend("writes", 1000);
-    iterate();
-    expect(usedMs).toEqual({ writes: 1000, gets: 80, bulk: 20, "watch-sync": 20 });
+    for (let i = 0; i < 3; i++) {
+      spend("writes", 1000);
+      iterate();
+    }
+    expect(usedMs).toEqual({ writes: 3000, gets: 80, bulk: 20, "watch-sync": 20 });
   });
 
   test("runs several slices of a promised task in a long iteration", () => {

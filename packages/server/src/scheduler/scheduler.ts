@@ -25,7 +25,7 @@ export interface WorkQueue {
   of(flow: Flow): Pick<Clock, "defer">;
 }
 
-export type SchedulerClock = Pick<Clock, "now" | "defer" | "deferLast" | "isShortOfCpu" | "budget">;
+export type SchedulerClock = Pick<Clock, "now" | "defer" | "deferLast" | "budget">;
 
 interface Lane extends WorkLimits {
   readonly waiting: FairQueue<() => void>;
