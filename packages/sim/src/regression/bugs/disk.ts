@@ -70,7 +70,7 @@ export const diskBugs: readonly Bug[] = [
     find: "await file.writeAndSync(end.batchOffset, [lastBatch]);",
     replace: "await file.write(end.batchOffset, [lastBatch]);",
     replay: {
-      seed: 49,
+      seed: 50,
       overrides: { ...small, faults: ["sync-error", "power-loss"], faultIntervalMs: 300, clients: 10 },
     },
   },

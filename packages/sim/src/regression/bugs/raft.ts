@@ -99,7 +99,7 @@ export const raftBugs: readonly Bug[] = [
     replace:
       "this.log.append(conflict === 0 ? entries : entries.slice(conflict)); } else if (entries.length > 0 && entries[0].index > this.log.committed) this.log.append(entries);",
     replay: {
-      seed: 69,
+      seed: 84,
       overrides: {
         ...small,
         faults: ["kill", "delay"],

@@ -32,7 +32,7 @@ export const readsBugs: readonly Bug[] = [
     file: "server/src/consensus/consensus.ts",
     find: "this.#reads.read(done); this.#loop.poke();",
     replace: "if (this.leadership.isLeader) return done(undefined); this.#reads.read(done); this.#loop.poke();",
-    replay: { seed: 65, overrides: { ...small, faults: ["isolate"], leaderChance: 0.8 } },
+    replay: { seed: 70, overrides: { ...small, faults: ["isolate"], leaderChance: 0.8 } },
   },
   {
     name: "reads-before-own-term",
@@ -41,7 +41,7 @@ export const readsBugs: readonly Bug[] = [
     find: "if (!raft.committedInOwnTerm()) raft.readsBeforeFirstCommit.push(message); else ",
     replace: "",
     replay: {
-      seed: 50,
+      seed: 55,
       overrides: {
         ...small,
         faults: ["kill", "disk-slow"],
