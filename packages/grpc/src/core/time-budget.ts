@@ -17,7 +17,7 @@ export const shares: Readonly<Record<Share, { readonly msMin: number; readonly p
 const names = Object.keys(shares) as Share[];
 /** One garbage collection can take this long, so a lower cap would only cost throughput. */
 const capMsMin = 20;
-/** So many iterations that reach the cap fit into an election timeout. */
+/** An election timeout lasts at least this many times the cap, unless the cap is at its minimum. */
 const iterationsPerElectionMin = 10;
 
 assert(names.reduce((sum, name) => sum + shares[name].percent, 0) === 100, "the shares add up to the cap");
