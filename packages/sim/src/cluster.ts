@@ -329,7 +329,6 @@ export class Cluster {
       rowStreams: this.#options.rowStreams,
       leafStreams: this.#options.leafStreams,
       coldDisk: this.#options.coldDisk,
-      isShortOfCpu: this.#options.isShortOfCpu,
       readsFromDisk: this.#options.faults.includes("damage") || node.isReplica || this.#events.launch !== undefined,
       logger,
       exited: () => {},

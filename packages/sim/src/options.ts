@@ -93,8 +93,6 @@ export interface SimOptions {
   readonly faults: readonly FaultKind[];
   /** Whether members have to wait for a processor again and again, as beside many busy processes. */
   readonly starved: boolean;
-  /** Whether the members' clocks report that they are short of CPU time. */
-  readonly isShortOfCpu: boolean;
   /** Virtual milliseconds between faults, on average. */
   readonly faultIntervalMs: number;
   readonly operations: readonly OperationKind[];
@@ -203,7 +201,6 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     keys: pick("keys", [3, 10, 40]),
     faults,
     starved: draw("starved").chance(0.15),
-    isShortOfCpu: draw("starved").chance(0.15) || draw("shortOfCpu").chance(0.1),
     faultIntervalMs: pick("faultInterval", [300, 1000, 3000]),
     operations,
     snapshotCount: pick("snapshotCount", [10, 50, 100, 1000, 10_000]),
@@ -272,7 +269,7 @@ function drawLasting(drawn: SimOptions, { mode, lasting: chosen }: Overrides): O
     ...{ snapshotCount: 10_000, snapshotCatchupEntries: 5000, watchEventsMax: 16_384, clientBufferBytes: 64 * 1024 },
     // A database that hangs holds up apply once this many operations wait.
     ...{ backendBatchLimit: 20, backendBatchIntervalMs: 100, commitBytes: 1 << 23 },
-    ...{ users: false, starved: false, renewsRevoked: false, isShortOfCpu: lasting === "short-of-cpu" },
+    ...{ users: false, starved: false, renewsRevoked: false },
   };
 }
 

@@ -70,8 +70,6 @@ export interface SimEnvOptions {
   readonly readsFromDisk?: boolean;
   /** Whether blocks are never cached, and are fetched in two seconds out of three. */
   readonly coldDisk?: boolean;
-  /** What the clock says about the process's CPU time. */
-  readonly isShortOfCpu?: boolean;
   readonly logger: Logger;
   exited(code: number): void;
 }
@@ -101,7 +99,6 @@ export function createSimEnv(options: SimEnvOptions): Env {
     wallTime: () => epochMs + world.now + machine.wallOffsetMs,
     setTimer: (delayMs, callback) => incarnation.setTimer(delayMs / machine.clockRate, callback),
     defer: (callback) => incarnation.defer(callback),
-    isShortOfCpu: () => options.isShortOfCpu === true,
   };
   const network = fabric.connect(machine.host, incarnation);
   return {

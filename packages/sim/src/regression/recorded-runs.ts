@@ -7,7 +7,6 @@ export const regressionOverrides: Overrides = {
   seconds: 12,
   requestsPerSecond: 5,
   starved: false,
-  isShortOfCpu: false,
   holdsUpLoop: false,
   heldMsMax: 0,
   headStart: false,
