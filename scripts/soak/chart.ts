@@ -65,7 +65,7 @@ async function checkRendering(): Promise<void> {
       assert(reference.includes(`\`--${name.slice(5).toLowerCase().replaceAll("_", "-")}\``), `${name} is no flag`);
       assert.doesNotMatch(value, /\$\(|\de\+\d/);
     }
-    for (const [, metric] of manifest.matchAll(/\b(etcd_\w+?)(?:_bucket)?\{/g)) {
+    for (const [, metric] of manifest.matchAll(/\b(etcd_\w+?)(?:_bucket|_count)?\{/g)) {
       assert(
         families.some(({ name }) => name === metric),
         `${metric} is no metric`,

@@ -15,22 +15,24 @@ export interface KeyPairFiles {
 const keyKinds = { ec: "ec -pkeyopt ec_paramgen_curve:P-256", rsa: "rsa:2048" } as const;
 
 export class OpensslAuthority {
-  /** The path of its own certificate, `ca.crt`. */
+  /** The path of its own certificate, by default `ca.crt`. */
   readonly certificate: string;
   readonly #directory: string;
+  readonly #name: string;
   readonly #keyKind: keyof typeof keyKinds;
 
-  constructor(directory: string, keyKind: keyof typeof keyKinds = "ec") {
+  constructor(directory: string, keyKind: keyof typeof keyKinds = "ec", name = "ca") {
+    this.#name = name;
     this.#keyKind = keyKind;
     this.#directory = directory;
-    this.certificate = this.#issue("ca", ["basicConstraints=critical,CA:TRUE", "keyUsage=keyCertSign"], []).certificate;
+    this.certificate = this.#issue(name, ["basicConstraints=critical,CA:TRUE", "keyUsage=keyCertSign"], []).certificate;
   }
 
   /** Writes `NAME.crt` and `NAME.key`, for a server and a client with the common name `name`. */
   sign(name: string, hosts: readonly string[] = ["127.0.0.1"]): KeyPairFiles {
     const names = hosts.map((host) => `${isIP(host) ? "IP" : "DNS"}:${host}`);
     const extensions = [`subjectAltName=${names.join()}`, "extendedKeyUsage=serverAuth,clientAuth"];
-    return this.#issue(name, extensions, ["-CA", "ca.crt", "-CAkey", "ca.key"]);
+    return this.#issue(name, extensions, ["-CA", `${this.#name}.crt`, "-CAkey", `${this.#name}.key`]);
   }
 
   #issue(name: string, extensions: readonly string[], issuer: readonly string[]): KeyPairFiles {

@@ -56,6 +56,7 @@ export class Operator {
   readonly namespace: string;
   readonly writer: Writer = new Writer();
   readonly authority: OpensslAuthority;
+  readonly peerAuthority: OpensslAuthority;
   readonly backupUrl: string;
   readonly #node: KubernetesNode;
   readonly #directory: string;
@@ -70,6 +71,7 @@ export class Operator {
     this.#kubeconfig = node.kubeconfigFor(namespace);
     mkdirSync(this.#directory, { recursive: true });
     this.authority = new OpensslAuthority(this.#directory);
+    this.peerAuthority = new OpensslAuthority(this.#directory, "ec", "peer-ca");
   }
 
   /** From now on, `deploy/` in commands is that of this archive. */
@@ -110,7 +112,7 @@ export class Operator {
   async install(archive: Archive, values: object = {}): Promise<void> {
     this.unpack(archive);
     this.authority.sign("server", [`etcd.${this.namespace}.svc`, `*.etcd-members.${this.namespace}.svc`]);
-    this.authority.sign("peer", ["*.etcd-members"]);
+    this.peerAuthority.sign("peer", ["*.etcd-members"]);
     const credentials = Object.entries(s3Environment).map((pair) => pair.join("="));
     this.write("s3.env", credentials.join("\n"));
     await this.follow("--from-env-file=s3.env");

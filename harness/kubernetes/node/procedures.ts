@@ -52,7 +52,7 @@ function replaceMember(operator: Operator, name: string): Promise<void> {
 async function peerPortStatus(operator: Operator, host: string): Promise<number | undefined> {
   const [{ address }] = (await operator.pods()) as [Pod];
   // It is the client that is being checked.
-  const options = { ...shown(operator.authority.sign("visitor", [host])), rejectUnauthorized: false, agent: false };
+  const options = { ...shown(operator.peerAuthority.sign("visitor", [host])), rejectUnauthorized: false, agent: false };
   const responded = once(get(`https://${address}:2380/version`, options), "response") as Promise<[IncomingMessage]>;
   return responded.then(
     ([response]) => response.resume().statusCode,
