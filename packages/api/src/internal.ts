@@ -51,7 +51,7 @@ export {
 } from "./diagnosis/findings.js";
 export { formatId, formatMoment } from "./diagnosis/format.js";
 export { excludes, formerLearners, isCutOff, withoutFormerLearners } from "./diagnosis/histories.js";
-export { pairsIn, watchedIn } from "./diagnosis/progress.js";
+export { isOftenPaused, pairsIn, watchedIn } from "./diagnosis/progress.js";
 export {
   type LinkView,
   type Position,

@@ -102,16 +102,23 @@ function overdueFinding(one: Watched, all: readonly Watched[], kinds: readonly W
   return work && { kind: "overdue", member: one.member, work, seconds: secondsOf(work) };
 }
 
+function shareOf(seconds: number, { watchedSeconds }: ProgressView): number {
+  return seconds / Math.max(watchedSeconds, watchedSecondsMin);
+}
+
+/** Such a member is not seen to work, even if the others are too late themselves for it to be named. */
+export function isOftenPaused(progress: ProgressView): boolean {
+  const share = shareOf(progress.pausedSeconds, progress);
+  // Any process pauses once in a while, for example for one slow sync.
+  return share >= pausedShareMax && (progress.pauses > 1 || share >= lastingShare);
+}
+
 function pausedFinding(one: Watched, all: readonly Watched[]): ProgressFinding | undefined {
-  const shareOf = (seconds: number, { watchedSeconds }: ProgressView): number =>
-    seconds / Math.max(watchedSeconds, watchedSecondsMin);
   const share = shareOf(one.progress.pausedSeconds, one.progress);
   // On busy machines it is chance whose delays are long enough to count as pauses.
   const usual = usualOf(one, all, (other) => shareOf(Math.max(other.lateSeconds, other.pausedSeconds), other));
-  const differs = usual !== undefined && share >= pausedShareMax && share >= factor * usual;
-  // Any process pauses once in a while, for example for one slow sync.
-  const isLasting = one.progress.pauses > 1 || share >= lastingShare;
-  return differs && isLasting ? { kind: "paused", member: one.member, share } : undefined;
+  const differs = usual !== undefined && share >= factor * usual;
+  return differs && isOftenPaused(one.progress) ? { kind: "paused", member: one.member, share } : undefined;
 }
 
 function slowLogFinding(one: Watched, all: readonly Watched[]): ProgressFinding | undefined {

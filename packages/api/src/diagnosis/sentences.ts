@@ -71,7 +71,7 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
     case "slowDisk":
       return words.foundSlowDisk(formatMoment(finding.seconds));
     case "stalled":
-      return words.foundStalled(formatMoment(finding.seconds));
+      return words.foundStalled(nameOfId(state, state.servedBy), formatMoment(finding.seconds));
     default:
       return watchSentence(finding, words);
   }

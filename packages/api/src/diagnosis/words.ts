@@ -70,8 +70,8 @@ export const diagnosisWords = {
     `The continuous backup has stopped, because the leader ${member} has no --backup-url. Give the flag to all members. Go etcd has no such flag: if it leads, make another member the leader with etcdctl move-leader.`,
   foundSlowDisk: (time: string): string =>
     `WAL fsync latency is ${time}. Every write waits for it; it should be below 10 ms.`,
-  foundStalled: (time: string): string =>
-    `This member stalled for ${time} in the last few minutes. Long stalls cause leader elections; give it more CPU time.`,
+  foundStalled: (member: string, time: string): string =>
+    `${member} stalled for ${time} in the last few minutes. Long stalls cause leader elections; give it more CPU time.`,
   foundNoProgress: (leader: string): string =>
     `Most voters have completed no linearizable read or no write for two election timeouts, although ${leader} leads.`,
   foundSlowProgress: (leader: string): string =>
@@ -180,7 +180,7 @@ export const diagnosisWords = {
       "The new cluster keeps the alarms of the old one, also those of removed members, and refuses writes until they are disarmed. Once it serves and the alarm's cause is removed, disarm them. For NOSPACE, run doctor again to see how to free space.",
     replaceByHand: `Or replace it by hand: stop it and run this command. While that waits, start the member with an empty data directory and the settings that it prints, in place of the --join flags. ${moveLog}`,
     checkPeers:
-      "If it lasts, check the connections in the table below, and each member's log for slow disks. To see every member's state:",
+      "If it lasts, check the connections in the table of members, and each member's log for slow disks. To see every member's state:",
     reclaim:
       'Delete keys that you do not need, or raise --quota-backend-bytes on all voters and replicas (the memory limit, if the member logs "memory quota exceeded"). If you delete keys, repeat this check, because the revision below must include the deletion. Then discard all history and reclaim the space:',
     disarm: "Disarm the alarm:",

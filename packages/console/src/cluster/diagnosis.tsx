@@ -5,6 +5,7 @@ import {
   type Finding,
   hasRemedy,
   isCurrent,
+  isOftenPaused,
   isSevere,
   remedyFor,
   type Step,
@@ -31,8 +32,10 @@ export function conditionOf({ cluster, findings, error, isOutdated }: HealthStat
   if (cluster === undefined || isOutdated) return { kind: "checking", tone: "plain" };
   const [worst] = findings.filter(isCurrent);
   // The members begin to watch their work at the first poll.
-  const isNew = watchedIn(cluster).some(({ progress }) => !progress.hasRead && progress.watchedSeconds < 2);
-  if (worst === undefined) return isNew ? { kind: "checking", tone: "plain" } : { kind: "healthy", tone: "good" };
+  const isUnseen = watchedIn(cluster).some(
+    ({ progress }) => (!progress.hasRead && progress.watchedSeconds < 2) || isOftenPaused(progress),
+  );
+  if (worst === undefined) return isUnseen ? { kind: "checking", tone: "plain" } : { kind: "healthy", tone: "good" };
   return isSevere(worst.kind) ? { kind: worst.kind, tone: "bad" } : { kind: "degraded", tone: "past" };
 }
 
@@ -77,17 +80,19 @@ function Findings({
   const isAuthEnabled = useCell(session.access).kind !== "open";
   const context = { state, words, isAuthEnabled, revision: useCell(api.position)?.revision ?? 0 };
   const usesTls = state.members.some(({ clientUrls }) => clientUrls.some((url) => url.startsWith("https:")));
+  const remedies = findings.map((finding, index) => (hasRemedy(findings, index) ? remedyFor(finding, context) : []));
+  const hasCommands = remedies.flat().some(({ commands }) => commands.length > 0);
   return (
     <>
       <ul>
         {findings.map((finding, index) => (
           <li key={`${finding.kind}-${index}`}>
             <p>{sentence(finding, state, words)}</p>
-            {hasRemedy(findings, index) && <Steps steps={remedyFor(finding, context)} />}
+            <Steps steps={remedies[index] ?? []} />
           </li>
         ))}
       </ul>
-      {usesTls && findings.length > 0 && <p class="hint">{words.addCertificates}</p>}
+      {usesTls && hasCommands && <p class="hint">{words.addCertificates}</p>}
     </>
   );
 }

@@ -228,7 +228,7 @@ export const healthWords = {
   ),
   foundStalled: both(
     english.foundStalled,
-    (time) => `最近几分钟内，本成员曾停顿 ${time}。停顿过久会触发重新选举，请为它分配更多 CPU 时间。`,
+    (member, time) => `最近几分钟内，${member} 曾停顿 ${time}。停顿过久会触发重新选举，请为它分配更多 CPU 时间。`,
   ),
   foundNoProgress: both(
     english.foundNoProgress,
@@ -414,7 +414,7 @@ export const healthWords = {
     disarmAfterRecovery:
       "新集群会保留旧集群的警报（包括已移除成员的警报），解除之前拒绝写入。待其开始服务且警报的原因消除后，请解除警报。如果是 NOSPACE，请再次运行 doctor 查看如何释放空间。",
     replaceByHand: `或者手动替换：停止该成员并执行以下命令，在命令等待期间以空数据目录启动该成员，并用命令输出的设置代替 --join 相关参数。${moveLog}`,
-    checkPeers: "如果持续如此，请检查下表中的连接情况，并查看各成员日志中是否有磁盘过慢的记录。查看各成员状态：",
+    checkPeers: "如果持续如此，请检查成员表中的连接情况，并查看各成员日志中是否有磁盘过慢的记录。查看各成员状态：",
     reclaim:
       "删除不需要的键，或在所有投票成员和副本上调大 --quota-backend-bytes（若成员日志中有 “memory quota exceeded”，则调大内存上限）。如果删除了键，请重新检查，因为下面的修订版本必须包含该删除。然后清除全部历史并回收空间：",
     disarm: "解除警报：",

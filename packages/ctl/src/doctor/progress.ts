@@ -2,6 +2,7 @@
 
 import {
   type ClusterState,
+  isOftenPaused,
   leaderOf,
   nameOf,
   type ProgressView,
@@ -27,13 +28,20 @@ function describeWork(state: ClusterState): readonly CheckResult[] {
     return kind === "responded" && !isExempt && !served.includes(member);
   });
   if (unseen.length > 0) {
-    const why = "The check needs HTTP at the client URL, and may need another try on a busy member";
+    const why = "If a member is busy, run doctor again. The check also needs /metrics at the client URL";
     return [
       result(
         "progress",
         "unknown",
         `Reads, pending writes or renewals were not seen to end on ${namesOf(unseen)}. ${why}.`,
       ),
+    ];
+  }
+  const paused = watchedIn(state).flatMap(({ member, progress }) => (isOftenPaused(progress) ? member : []));
+  if (paused.length > 0) {
+    const why = "The machines may be short of CPU time. If that has passed, run doctor again";
+    return [
+      result("progress", "unknown", `There were long pauses on ${namesOf(paused)}, but no member stands out. ${why}.`),
     ];
   }
   if (served.length === 0) return [];

@@ -156,3 +156,13 @@ test.each([
     expect(checkProgress(state, []).find(({ check }) => check === "progress").severity).toBe(severity);
   },
 );
+
+test("a cluster is not called healthy if one member is often paused, and the others are too late to compare it with", async () => {
+  const state = await watched(() => ({}));
+  for (const { probe } of state.members) Object.assign(probe.view.progress, { lateSeconds: 0.7 });
+  const verdict = () => diagnosisText({ status: "healthy", state, results: checkProgress(state, []) });
+  expect(verdict()).toContain("The cluster is healthy.");
+  Object.assign(state.members[1].probe.view.progress, { lateSeconds: 1.6, pausedSeconds: 1.6, pauses: 2 });
+  expect(findingsIn(state, undefined)).toEqual([]);
+  expect(verdict()).toMatch(/long pauses on m2,.*the cluster was not seen to work/s);
+});
