@@ -69,7 +69,9 @@ export function moveLeaderSteps(context: RemedyContext, suspects: readonly Repor
       !faulty.includes(voter) &&
       voters.every((other) => isLinked(voter, other) && isLinked(other, voter)),
   );
-  const next = fit.find((voter) => !findings.some(({ member }) => member === voter)) ?? fit[0];
+  const unnamed = fit.filter((voter) => !findings.some(({ member }) => member === voter));
+  // A member may be unnamed only because it responds too seldom to be watched.
+  const next = unnamed.find(({ probe }) => probe.view?.progress?.pausedSeconds === 0) ?? unnamed[0] ?? fit[0];
   if (next === undefined) return [];
   // The command ends at the first endpoint that fails, as a quarantined member does.
   const commands = [etcdctlFor(context, [leader], `move-leader ${formatId(next.id)}`)];

@@ -96,6 +96,12 @@ test.each([
   ["a follower can dial neither of its peers", [{}, {}, { view: { connected: [] } }], undefined],
   ["a follower's renewals get no response", [{}, waits({ renewal: 2.3 })], "3"],
   ["the renewals of both followers get no response", [{}, waits({ renewal: 7 }), waits({ renewal: 7 })], "2"],
+  [
+    "the leader is faulty, and a follower's work was not seen",
+    [waits({ log: 2.3 }), { view: { progress: undefined } }],
+    "3",
+  ],
+  ["the leader is faulty, and a follower has paused", [waits({ log: 2.3 }), { pausedSeconds: 0.6 }], "3"],
   ["a follower is faulty", [{}, waits({ log: 2.3 })], undefined],
   ["the faulty leader has handed over meanwhile", [{ ...waits({ log: 2.3 }), isLeader: false }], undefined],
 ])("the target of move-leader when %s", (_, changes, target) => {

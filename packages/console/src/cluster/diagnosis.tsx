@@ -31,10 +31,11 @@ export function conditionOf({ cluster, findings, error, isOutdated }: HealthStat
   if (error !== undefined) return { kind: "stale", tone: "bad" };
   if (cluster === undefined || isOutdated) return { kind: "checking", tone: "plain" };
   const [worst] = findings.filter(isCurrent);
-  // The members begin to watch their work at the first poll.
-  const isUnseen = watchedIn(cluster).some(
-    ({ progress }) => (!progress.hasRead && progress.watchedSeconds < 2) || isOftenPaused(progress),
-  );
+  const isUnseen = watchedIn(cluster).some(({ progress }) => {
+    // The members begin to watch their work at the first poll, and anew for each run of doctor.
+    const isTooShort = progress.watchedSeconds < 2 && (!progress.hasRead || progress.pauses > 1);
+    return isTooShort || isOftenPaused(progress);
+  });
   if (worst === undefined) return isUnseen ? { kind: "checking", tone: "plain" } : { kind: "healthy", tone: "good" };
   return isSevere(worst.kind) ? { kind: worst.kind, tone: "bad" } : { kind: "degraded", tone: "past" };
 }
