@@ -53,6 +53,7 @@ const drivenByParts: Readonly<Record<string, readonly [file: string, text: strin
   etcd_ts_backup_lag_seconds: ["../../../tests/long/backup-url.test.ts", "etcd_ts_backup_lag_seconds"],
   etcd_ts_backup_failures_total: ["maintenance/backup-schedule.test.ts", "failures: 1"],
   etcd_ts_audit_lines_dropped_total: ["platform/log/line-writer.test.ts", "lines.onDropped = "],
+  etcd_ts_leader_handovers_total: ["member/takeover.test.ts", 'expect(handovers).toEqual({ "slow-leader": 1'],
   etcd_ts_queue_depth: ["scheduler/scheduler.test.ts", "metrics.depth"],
   etcd_ts_queue_wait_seconds: ["scheduler/scheduler.test.ts", "metrics.waitSeconds"],
   etcd_ts_queue_rejections_total: ["scheduler/scheduler.test.ts", "metrics.rejections"],
