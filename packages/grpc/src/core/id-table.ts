@@ -10,11 +10,11 @@
 const capacityBitsMin = 4;
 /** A table of this size or less is not worth making smaller. */
 const keptBits = 10;
-/** 2^32 by the golden ratio, odd: numbers that follow each other are spread evenly. */
+/** 2^32 divided by the golden ratio. It is odd, and spreads small differences over the highest bits of a product. */
 const goldenMultiplier = 0x9e37_79b1;
 
 export class IdTable<Value extends object> {
-  /** An odd number. A key's home slot is given by the highest bits of its product with the key. */
+  /** An odd number. A key's home slot is derived from its product with the key. */
   readonly #multiplier: number;
   #capacityBits = capacityBitsMin;
   #keys = new Float64Array(1 << capacityBitsMin);
@@ -109,7 +109,9 @@ export class IdTable<Value extends object> {
   }
 
   #homeOf(key: number): number {
-    return Math.imul(key, this.#multiplier) >>> (32 - this.#capacityBits);
+    // The highest bits of the first product would not do: some multipliers give consecutive keys the same few values.
+    const product = Math.imul(key, this.#multiplier);
+    return Math.imul(product ^ (product >>> 15), goldenMultiplier) >>> (32 - this.#capacityBits);
   }
 
   /** The slot of `key`, or the free one where it would go. */
