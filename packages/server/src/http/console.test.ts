@@ -9,7 +9,7 @@ let files: Map<string, ConsoleFile>;
 let reads: string[];
 
 beforeEach(() => {
-  files = new Map([["index.html", { plain: bytes("<html>"), gzip: bytes("zipped"), tag: "1" }]]);
+  files = new Map([["index.html", { plain: bytes("<html>"), br: bytes("smaller"), gzip: bytes("zipped"), tag: "1" }]]);
   reads = [];
 });
 
@@ -55,7 +55,10 @@ test("is compressed for who takes that, and not sent again to who has it", async
   const console = handler();
   const zipped = await ask(console, "/console/", { headers: { "accept-encoding": "deflate, gzip;q=0.5" } });
   expect(zipped).toMatchObject({ body: "zipped", responseHeaders: { "content-encoding": "gzip" } });
-  expect((await ask(console, "/console/", { headers: { "accept-encoding": "gzip;q=0, br" } })).body).toBe("<html>");
+  expect((await ask(console, "/console/", { headers: { "accept-encoding": "gzip;q=0, zstd" } })).body).toBe("<html>");
+  const brotli = await ask(console, "/console/", { headers: { "accept-encoding": "gzip, deflate, br, zstd" } });
+  expect(brotli).toMatchObject({ body: "smaller", responseHeaders: { "content-encoding": "br" } });
+  expect((await ask(console, "/console/", { headers: { "accept-encoding": "br;q=0, gzip" } })).body).toBe("zipped");
   const known = await ask(console, "/console/", { headers: { "if-none-match": 'W/"0", "1"' } });
   expect(known).toMatchObject({ status: 304, body: "" });
 });
@@ -67,7 +70,7 @@ test("says when it was not built, and looks again", async () => {
     status: 503,
     body: expect.stringContaining("npm run build"),
   });
-  files.set("index.html", { plain: bytes("now"), gzip: bytes(""), tag: "2" });
+  files.set("index.html", { plain: bytes("now"), br: bytes(""), gzip: bytes(""), tag: "2" });
   expect((await ask(console, "/console/")).body).toBe("now");
 });
 

@@ -15,6 +15,7 @@ import { pathOf, queryOf } from "./target.js";
 /** A file as the build left it. */
 export interface ConsoleFile {
   readonly plain: Uint8Array;
+  readonly br: Uint8Array;
   readonly gzip: Uint8Array;
   /** Differs whenever the content does. */
   readonly tag: string;
@@ -116,11 +117,12 @@ export function createConsole({ read, lastHour, cluster, revisionTimes = notFoun
 }
 
 /** Browsers ask each time whether the file is still the same: another version of the member may run now. */
-function send(exchange: MemberExchange, { plain, gzip, tag }: ConsoleFile, contentType: string): void {
-  const etag = `"${tag}"`;
+function send(exchange: MemberExchange, file: ConsoleFile, contentType: string): void {
+  const etag = `"${file.tag}"`;
   const headers = { ...guards, "cache-control": "no-cache", etag, vary: "accept-encoding" };
   if (exchange.headers["if-none-match"]?.includes(etag)) return exchange.respond(304, headers, "");
-  const takesGzip = /\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/.test(exchange.headers["accept-encoding"] ?? "");
-  const encoding: HttpHeaders = takesGzip ? { "content-encoding": "gzip" } : {};
-  exchange.respond(200, { ...headers, "content-type": contentType, ...encoding }, takesGzip ? gzip : plain);
+  const accepted = exchange.headers["accept-encoding"]?.match(/\b(br|gzip)\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/g);
+  const coding = (["br", "gzip"] as const).find((name) => accepted?.includes(name));
+  const encoding: HttpHeaders = coding === undefined ? {} : { "content-encoding": coding };
+  exchange.respond(200, { ...headers, "content-type": contentType, ...encoding }, file[coding ?? "plain"]);
 }

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { gzip } from "node:zlib";
+import { brotliCompress, constants, gzip } from "node:zlib";
 import type { ConsoleFile } from "../http/console.js";
 import { bundledFile } from "./bundled-file.js";
 
@@ -20,5 +20,7 @@ export async function readConsoleFile(name: string): Promise<ConsoleFile | undef
     throw error;
   }
   const tag = createHash("sha256").update(plain).digest("base64url").slice(0, 16);
-  return { plain, gzip: await promisify(gzip)(plain, { level: 9 }), tag };
+  // The two higher qualities take ten to twenty times as long, and the first page waits for this.
+  const br = await promisify(brotliCompress)(plain, { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } });
+  return { plain, br, gzip: await promisify(gzip)(plain, { level: 9 }), tag };
 }
