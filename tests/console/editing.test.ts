@@ -57,7 +57,8 @@ test("the editor is loaded on demand, highlights, and names the line of a syntax
     valueField()
       .getByText(text)
       .evaluate((node) => getComputedStyle(node).color);
-  expect(await colour("1")).not.toBe(await colour('"a"'));
+  // CodeMirror highlights in idle time if its first parse takes too long.
+  await expect.poll(async () => (await colour("1")) !== (await colour('"a"'))).toBe(true);
   for (const key of ["Control+Home", "ArrowDown", "End", "Enter", "/"]) await valueField().press(key);
   await shown("Invalid JSON at line 3, column 3.");
   await click("Review change");

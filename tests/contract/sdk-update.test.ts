@@ -70,7 +70,8 @@ describe(`competing updates with ${subject.name}`, () => {
     const keys = counters(Number.POSITIVE_INFINITY, 20).keys();
     for (let i = 0; i < 12; i++) {
       let own = 0;
-      void keys.update("a", (value) => (own++ === 0 ? increment(value) : new Promise(() => {})));
+      // Those that still wait for their turn fail when the client closes.
+      keys.update("a", (value) => (own++ === 0 ? increment(value) : new Promise(() => {}))).catch(() => {});
     }
     let attempts = 0;
     await times(100, () =>
