@@ -11,6 +11,7 @@ import {
   type MemberView,
   type ReportedMember,
   remedyFor,
+  sentence,
   waitingToJoin,
 } from "../internal.js";
 
@@ -152,6 +153,11 @@ test("a disk is slow when it mostly is; one recent stall counts", () => {
   expect(withHour({ logSync: [0.2, null, 0.002, 0.3, 0.2, 0.2, 0.2] })).toBe("slowDisk");
   expect(withHour({ loopDelay: [0, 3, 0] })).toBe("stalled");
   expect(withHour({ loopDelay: [3, ...new Array<number>(30).fill(0)] })).toBe("");
+});
+
+test("a stall is ascribed to the member that serves the page", () => {
+  const state = stateOf(healthy, { servedBy: "3" });
+  expect(sentence({ kind: "stalled", seconds: 3 }, state, diagnosisWords)).toMatch(/^m3 stalled for 3/);
 });
 
 test("the last leader is the one of the highest term, or else the last vote", () => {
