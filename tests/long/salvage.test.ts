@@ -85,8 +85,14 @@ test("the checkpoint of a large database tells exactly which keys a lost block h
   await process.stop();
   const path = databaseFile(dataDirectory);
   const bytes = readFileSync(path);
-  for (let at = bytes.indexOf(value); at >= 0; at = bytes.indexOf(value))
-    bytes.fill(0, Math.max(0, at - 20_000), at + 100);
+  const pageBytes = Number(runTool(["getconf", "PAGESIZE"]).output);
+  for (let at = bytes.indexOf(value); at >= 0; at = bytes.indexOf(value)) {
+    // Only the first page of a block begins with its number. The page before it may be one of LMDB's tree,
+    // whose loss would rightly make other keys uncertain.
+    let page = Math.floor(at / pageBytes);
+    while (bytes.readBigUInt64LE(page * pageBytes) !== BigInt(page)) page--;
+    bytes.fill(0, page * pageBytes, at + 100);
+  }
   writeFileSync(path, bytes);
 
   const file = `${scratch()}/salvaged.db`;
