@@ -1,4 +1,4 @@
-/** gzip for responses, where the client accepts it. Source: RFC 9110 §12.5.3. */
+/** Compression of responses, where the client accepts it. Source: RFC 9110 §12.5.3. */
 
 import type { HttpHeaders } from "@etcd-ts/grpc";
 import type { HttpResponse } from "./response.js";
@@ -11,17 +11,19 @@ export async function compressed(
   request: HttpHeaders,
   gzip: Gzip | undefined,
 ): Promise<HttpResponse> {
-  if (gzip === undefined || response.status !== 200 || !acceptsGzip(request["accept-encoding"] ?? "")) return response;
+  if (gzip === undefined || response.status !== 200 || !preferredCoding(request, ["gzip"])) return response;
   const headers = { ...response.headers, "content-encoding": "gzip" };
   return { ...response, headers, body: await gzip(response.body) };
 }
 
-function acceptsGzip(header: string): boolean {
+/** The offered coding to which the request gives the most weight. Among equals it is the first. */
+export function preferredCoding<T extends string>(request: HttpHeaders, offered: readonly T[]): T | undefined {
   const weights = new Map(
-    header.split(",").map((item) => {
+    (request["accept-encoding"] ?? "").split(",").map((item) => {
       const [coding = "", weight = "q=1"] = item.toLowerCase().split(";");
       return [coding.trim(), Number(weight.trim().slice("q=".length))];
     }),
   );
-  return (weights.get("gzip") ?? weights.get("*") ?? 0) > 0;
+  const weightOf = (coding: T): number => weights.get(coding) ?? weights.get("*") ?? 0;
+  return offered.filter((coding) => weightOf(coding) > 0).sort((a, b) => weightOf(b) - weightOf(a))[0];
 }

@@ -35,7 +35,7 @@ test("gives out its files and no others, each read once", async () => {
   const console = handler();
   const page = await ask(console, "/console/");
   expect(page).toMatchObject({ status: 200, body: "<html>" });
-  expect(page.responseHeaders).toMatchObject({ "content-type": "text/html; charset=utf-8", etag: '"1"' });
+  expect(page.responseHeaders).toMatchObject({ "content-type": "text/html; charset=utf-8", etag: 'W/"1"' });
   expect((await ask(console, "/console/index.html")).body).toBe("<html>");
   expect((await ask(console, "/console/../etc/passwd")).status).toBe(404);
   expect((await ask(console, "/console/other.js")).status).toBe(404);
@@ -51,15 +51,25 @@ test("no script but its own can run, nor can it be framed", async () => {
   expect(policy).not.toContain("unsafe");
 });
 
-test("is compressed for who takes that, and not sent again to who has it", async () => {
-  const console = handler();
-  const zipped = await ask(console, "/console/", { headers: { "accept-encoding": "deflate, gzip;q=0.5" } });
-  expect(zipped).toMatchObject({ body: "zipped", responseHeaders: { "content-encoding": "gzip" } });
-  expect((await ask(console, "/console/", { headers: { "accept-encoding": "gzip;q=0, zstd" } })).body).toBe("<html>");
-  const brotli = await ask(console, "/console/", { headers: { "accept-encoding": "gzip, deflate, br, zstd" } });
-  expect(brotli).toMatchObject({ body: "smaller", responseHeaders: { "content-encoding": "br" } });
-  expect((await ask(console, "/console/", { headers: { "accept-encoding": "br;q=0, gzip" } })).body).toBe("zipped");
-  const known = await ask(console, "/console/", { headers: { "if-none-match": 'W/"0", "1"' } });
+test.for([
+  ["gzip, deflate, br, zstd", "br", "smaller"],
+  ["BR", "br", "smaller"],
+  ["*", "br", "smaller"],
+  ["deflate, gzip;q=0.5", "gzip", "zipped"],
+  ["br;Q=0, gzip", "gzip", "zipped"],
+  ["br;q=0.1, gzip", "gzip", "zipped"],
+  ["br;q=0, *", "gzip", "zipped"],
+  ["gzip;q=0, zstd", undefined, "<html>"],
+  ["x-br", undefined, "<html>"],
+  ["br;q=much", undefined, "<html>"],
+  ["", undefined, "<html>"],
+])("a client that accepts '%s' gets the coding %s", async ([accepted, coding, body]) => {
+  const page = await ask(handler(), "/console/", { headers: { "accept-encoding": accepted } });
+  expect([page.responseHeaders["content-encoding"], page.body]).toEqual([coding, body]);
+});
+
+test.for(['W/"0", "1"', 'W/"1"', "*"])("is not sent again to a client that has %s", async (tags) => {
+  const known = await ask(handler(), "/console/", { headers: { "if-none-match": tags } });
   expect(known).toMatchObject({ status: 304, body: "" });
 });
 

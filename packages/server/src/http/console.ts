@@ -8,6 +8,7 @@
  */
 
 import type { HttpHeaders } from "@etcd-ts/grpc";
+import { preferredCoding } from "./compression.js";
 import type { MemberExchange, MemberHandler } from "./guarded-exchange.js";
 import { plainError, respondWith } from "./response.js";
 import { pathOf, queryOf } from "./target.js";
@@ -119,10 +120,11 @@ export function createConsole({ read, lastHour, cluster, revisionTimes = notFoun
 /** Browsers ask each time whether the file is still the same: another version of the member may run now. */
 function send(exchange: MemberExchange, file: ConsoleFile, contentType: string): void {
   const etag = `"${file.tag}"`;
-  const headers = { ...guards, "cache-control": "no-cache", etag, vary: "accept-encoding" };
-  if (exchange.headers["if-none-match"]?.includes(etag)) return exchange.respond(304, headers, "");
-  const accepted = exchange.headers["accept-encoding"]?.match(/\b(br|gzip)\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/g);
-  const coding = (["br", "gzip"] as const).find((name) => accepted?.includes(name));
+  // The tag is weak because all codings of a file share it.
+  const headers = { ...guards, "cache-control": "no-cache", etag: `W/${etag}`, vary: "accept-encoding" };
+  const known = exchange.headers["if-none-match"];
+  if (known === "*" || known?.includes(etag)) return exchange.respond(304, headers, "");
+  const coding = preferredCoding(exchange.headers, ["br", "gzip"]);
   const encoding: HttpHeaders = coding === undefined ? {} : { "content-encoding": coding };
   exchange.respond(200, { ...headers, "content-type": contentType, ...encoding }, file[coding ?? "plain"]);
 }
