@@ -179,7 +179,13 @@ export class MemberProcess {
       this.connection = connectInProcess(options.services, env.clock);
       this.#publish();
     };
-    const server = (options: GrpcServerOptions): Pick<GrpcServer, "close" | "dismissRefused" | "serve"> => ({
+    const close = async (options: GrpcServerOptions): Promise<void> => {
+      if (this.#http !== options.http) return;
+      this.#http = undefined;
+      disconnect();
+    };
+    type Server = Pick<GrpcServer, "close" | "closeGradually" | "dismissRefused" | "serve">;
+    const server = (options: GrpcServerOptions): Server => ({
       serve: () => {
         this.#http = options.http;
         connect(options);
@@ -189,11 +195,8 @@ export class MemberProcess {
         disconnect();
         connect(options);
       },
-      close: async () => {
-        if (this.#http !== options.http) return;
-        this.#http = undefined;
-        disconnect();
-      },
+      close: () => close(options),
+      closeGradually: () => close(options),
     });
     function SimServer(options: GrpcServerOptions): object {
       return server(options);
