@@ -29,8 +29,8 @@ export const incidents: Readonly<Record<IncidentKind, Incident>> = {
     const closed = (): void => {
       isClosed = true;
     };
-    // A failed sync makes the stop fail, and a supervisor's patience ends.
-    void site.processOf(node)?.close().then(closed, closed);
+    void site.stop(node).then(closed);
+    // A supervisor waits for a limited time.
     await site.until(10_000, () => isClosed || node.running !== running);
     if (node.running === running) site.cluster.crash(node, { losesPower: false, downMs: random.exponential(1000) });
   },

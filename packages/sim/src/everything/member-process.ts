@@ -45,10 +45,11 @@ export class MemberProcess {
   entered: EnteredMember | undefined;
   /** Set while its client port serves gRPC. */
   connection: InProcessConnection | undefined;
+  /** Set once its start has ended. */
+  etcd: Etcd | undefined;
   #isOutsider = false;
   readonly #running: Running;
   #http: HttpHandler | undefined;
-  #etcd: Etcd | undefined;
 
   constructor(node: Node, running: Running) {
     this.node = node;
@@ -140,13 +141,8 @@ export class MemberProcess {
     load("etcd")
       .startMember(ports.config(ports.flags), { env: { ...env, network }, onFailure: ended })
       .then((etcd) => {
-        this.#etcd = etcd;
+        this.etcd = etcd;
       }, ended);
-  }
-
-  /** What SIGTERM does before the process exits. */
-  async close(): Promise<void> {
-    await this.#etcd?.close();
   }
 
   /** A GET at the client port. Never settles if the process dies first. */

@@ -143,6 +143,7 @@ class EverythingRun implements HealedRun {
       revision: this.#site.timeline?.model.revision ?? 0,
       responses: timelines.reduce((sum, { auditor }) => sum + auditor.responses, 0),
       counts: {
+        cleanStops: this.#site.cleanStops,
         clusters: timelines.length,
         grants: this.#recipes.grants,
         restores: backups.restores,

@@ -62,6 +62,7 @@ export class Site {
   readonly refusals: Map<Node, string> = new Map();
   /** Time that all wall clocks have skipped. */
   skippedMs = 0;
+  cleanStops = 0;
   violation: string | undefined;
   readonly #ports: SitePorts;
   readonly #random: SimRandom;
@@ -160,6 +161,19 @@ export class Site {
 
   processOf(node: Node): MemberProcess | undefined {
     return this.#processes.get(node);
+  }
+
+  /** Stops a member as SIGTERM does. Only a fault of its disk may make that fail. */
+  async stop(node: Node): Promise<void> {
+    const etcd = this.processOf(node)?.etcd;
+    if (etcd === undefined) return;
+    try {
+      await etcd.close();
+      this.cleanStops++;
+    } catch (thrown) {
+      const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+      if (!isInjectedFault(error)) this.report(`${node.name} failed to stop: ${error.stack}`);
+    }
   }
 
   tool(on?: Node): Tool {
@@ -350,11 +364,10 @@ export class Site {
       isDamage(error) ||
       error.name === "LogLostError" ||
       /cannot be repaired/.test(error.message);
-    const isFault = isDiskError(error) || /ENOSPC|EIO|service unavailable/.test(error.message);
 
     if (isRefusal) this.refusals.set(node, error.message);
     if (
-      !isFault &&
+      !isInjectedFault(error) &&
       // A replica joins at every start until its log has a first record.
       !(node.isReplica && !node.hasServed && isFailedJoin(error)) &&
       !(isRemoved && this.autoOperator !== undefined) &&
@@ -367,6 +380,10 @@ export class Site {
       if (node.running === running) this.cluster.crash(node, { losesPower, downMs: restartDelayMs });
     });
   }
+}
+
+function isInjectedFault(error: Error): boolean {
+  return isDiskError(error) || /ENOSPC|EIO|service unavailable/.test(error.message);
 }
 
 /** A join fails if no member responds, or if the members have changed since the operator wrote --initial-cluster. */

@@ -19,6 +19,13 @@ test("the steps that doctor prints bring back a lost quorum", async () => {
   expect(await simulate(options)).toMatchObject({ violation: undefined, counts: { clusters: 2, remedies: 1 } });
 });
 
+test("a member of three that is restarted goes through its whole clean stop", async () => {
+  const options = drawOptions(3, { ...all, features: [], replicas: 0, seconds: 8, faults: [], incidents: ["restart"] });
+  const { violation, counts } = await simulate(options);
+  expect(violation).toBeUndefined();
+  expect(counts!.cleanStops).toBeGreaterThan(0);
+});
+
 test("the same seed is the same run", async () => {
   const options = drawOptions(2, {
     ...all,
