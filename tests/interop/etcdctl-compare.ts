@@ -227,7 +227,8 @@ function runTool(
     let stderr = "";
     let isTimeout = false;
     const timer = setTimeout(
-      () => {
+      async () => {
+        if (step.killedAfter !== undefined) await untilPrinted(side, step.killedAfter.split(" "));
         isTimeout = true;
         child.kill("SIGKILL");
       },
@@ -275,6 +276,12 @@ async function runDuring(side: Side, during: readonly (readonly string[])[]): Pr
   await untilWatched(side, (watchers) => watchers > 0);
   for (const args of during) {
     await runTool(side, side.stockEtcdctl, args, {});
+  }
+}
+
+async function untilPrinted(side: Side, args: readonly string[]): Promise<void> {
+  for (const deadlineMs = performance.now() + commandTimeoutMs; performance.now() < deadlineMs; ) {
+    if ((await runTool(side, side.stockEtcdctl, args, {})).stdout !== "") return;
   }
 }
 

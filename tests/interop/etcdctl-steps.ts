@@ -18,6 +18,8 @@ export interface Step {
   readonly until?: { readonly output: RegExp; readonly during?: readonly (readonly string[])[] };
   /** Some etcdctl releases wait for ever here; to hang on both sides is equal too. */
   readonly mayHang?: true;
+  /** With `mayHang`: it is not killed before the stock etcdctl, with these arguments, has printed something. */
+  readonly killedAfter?: string;
   /** How to read standard output before comparing. */
   readonly output?:
     | "text"

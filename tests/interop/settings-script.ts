@@ -203,7 +203,7 @@ const tls: Part = {
     step(`make-mirror $ENDPOINT --dest-cacert=/nosuch ${verified} --cert=$CERT --key=$KEY`),
     step(
       `make-mirror https://$ENDPOINT --prefix=a --dest-prefix=m --dest-cacert=$CA --dest-cert=$CERT --dest-key=$KEY --dest-insecure-transport=false ${verified} --cert=$CERT --key=$KEY`,
-      { mayHang: true },
+      { mayHang: true, killedAfter: `get m ${verified} --cert=$CERT --key=$KEY` },
     ),
     step(`get m --prefix ${verified} --cert=$CERT --key=$KEY`),
   ],

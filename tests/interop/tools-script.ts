@@ -225,12 +225,12 @@ const mirror: Part = {
   name: "mirror",
   steps: [
     ...["put a/1 x", "put a/2 y", "put b z"].map((text) => line(text)),
-    line("make-mirror --prefix=a/ --dest-prefix=m/ $ENDPOINT", { mayHang: true }),
+    line("make-mirror --prefix=a/ --dest-prefix=m/ $ENDPOINT", { mayHang: true, killedAfter: "get m/2" }),
     line("get m/ --prefix"),
-    line("make-mirror --prefix=a/ --no-dest-prefix $ENDPOINT", { mayHang: true }),
+    line("make-mirror --prefix=a/ --no-dest-prefix $ENDPOINT", { mayHang: true, killedAfter: "get 2" }),
     line("get 1"),
     line("make-mirror --dest-prefix=x --no-dest-prefix $ENDPOINT"),
-    line("make-mirror --dest-user=u:p --prefix=b --dest-prefix=c $ENDPOINT", { mayHang: true }),
+    line("make-mirror --dest-user=u:p --prefix=b --dest-prefix=c $ENDPOINT", { mayHang: true, killedAfter: "get c" }),
     line("make-mirror --dest-user=u --dest-password=p --prefix=b --dest-prefix=d --max-txn-ops=1 $ENDPOINT", {
       mayHang: true,
     }),
