@@ -114,8 +114,9 @@ export async function readdir(directory: string): Promise<string[]> {
 
 export async function rename(from: string, to: string): Promise<void> {
   const files = unnamed.get(dirname(from));
-  if ((await files?.link(from, to)) === true) await files?.remove(from);
-  else await Promise.all([named.rename(from, to), files?.remove(to)]);
+  const isUnnamed = (await files?.link(from, to)) === true;
+  if (!isUnnamed) await named.rename(from, to);
+  await files?.remove(isUnnamed ? from : to);
 }
 
 export async function rm(path: string, options?: { readonly force: boolean }): Promise<void> {

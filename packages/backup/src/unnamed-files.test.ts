@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { readdirSync, readlinkSync } from "node:fs";
+import { readdirSync, readlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
@@ -77,4 +77,13 @@ test("a small file is written, read and removed within one event-loop iteration"
   await file.close();
   await rm(path);
   expect(hasIterated).toBe(false);
+});
+
+test("a file with a name on the disk replaces one without, but a failed rename keeps it", async () => {
+  const [source, target] = [join(directory, "source"), await write("target", Buffer.from("old"))];
+  await expect(rename(source, target)).rejects.toMatchObject({ code: "ENOENT" });
+  expect(`${await buffer(piecesOf(target))}`).toBe("old");
+  writeFileSync(source, "new");
+  await rename(source, target);
+  expect([await readdir(directory), `${await buffer(piecesOf(target))}`]).toEqual([["target"], "new"]);
 });
