@@ -1,5 +1,7 @@
 /** Views of a keyspace, against our member and Go etcd. long/sdk-outages.test.ts has restores and lost quorums. */
 
+import { once } from "node:events";
+import { inspect } from "node:util";
 import { connect, Etcd, EtcdClient, json, nodeClock, SocketTransport } from "@etcd-ts/client";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { subject } from "../../harness/contract/client-servers.js";
@@ -68,6 +70,51 @@ describe(`a view with ${subject.name}`, () => {
     const done = await etcd.commitWithRevision({ then: [keys.op.put("a", 3), keys.op.delete("b")] });
     await view.waitFor(done.revision);
     expect([[...view], batches]).toEqual([[["a", 3]], [["a: 1 > 3", "-b"]]]);
+  });
+
+  it("is read and printed like a Map", async () => {
+    const { keys } = fresh();
+    await keys.put("a", 1);
+    await keys.put("b", 2);
+    await using view = await keys.view();
+    const calls = [];
+    view.forEach(function (value, key, map) {
+      this.push([key, value, map === view]);
+    }, calls);
+    expect(calls).toEqual([
+      ["a", 1, true],
+      ["b", 2, true],
+    ]);
+    expect([...view.keys()]).toEqual(["a", "b"]);
+    expect(inspect(view)).toBe("Map(2) { 'a' => 1, 'b' => 2 }");
+  });
+
+  it("no longer calls a listener that was removed", async () => {
+    const { keys } = fresh();
+    await using view = await keys.view();
+    const kept = changesOf(view);
+    let removedCalls = 0;
+    const removed = () => removedCalls++;
+    view.on("change", removed);
+    await view.waitFor((await keys.put("a", 1)).revision);
+    view.off("change", removed);
+    await view.waitFor((await keys.put("a", 2)).revision);
+    expect([kept.length, removedCalls]).toEqual([2, 1]);
+  });
+
+  it("warns of an error that has no listener, and goes on", async () => {
+    const { keys } = fresh();
+    await using view = await keys.view();
+    const warned = once(process, "warning");
+    view.on("change", () => {
+      throw new Error("a faulty listener");
+    });
+    await keys.put("a", 1);
+    expect(await warned).toMatchObject([
+      { name: "EtcdViewWarning", detail: expect.stringContaining("a faulty listener") },
+    ]);
+    await view.waitFor((await keys.put("a", 2)).revision);
+    expect(view.get("a")).toBe(2);
   });
 
   it("reaches a revision outside its prefix, whatever else the client watches", async () => {

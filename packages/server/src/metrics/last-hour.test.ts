@@ -83,3 +83,13 @@ test("what is older than an hour is forgotten", () => {
   expect([secondsAgo.length, secondsAgo[0], secondsAgo.at(-1)]).toEqual([360, 3590, 0]);
   expect(loopDelay).toHaveLength(360);
 });
+
+test("long pauses count for ten seconds after their end, up to two", () => {
+  pass(1, 300);
+  expect(lastHour.recentPauses(now)).toBe(0);
+  pass(1, 500);
+  expect(lastHour.recentPauses(now)).toBe(1);
+  pass(1, 500);
+  pass(1, 500);
+  expect([0, 10_000, 10_001].map((laterMs) => lastHour.recentPauses(now + laterMs))).toEqual([2, 1, 0]);
+});

@@ -7,6 +7,7 @@ import { freePort } from "../../../../../harness/ports.js";
 import type { Network, PeerStream, ServedBody, ServedRequest } from "../../env.js";
 import { issueCertificate } from "../security/issue-certificate.js";
 import { createNetwork, type PeerTls } from "./peer-http.js";
+import { limitConnecting } from "./peer-posts.js";
 
 const streamHead = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n";
 
@@ -115,6 +116,42 @@ test("posts fail on a reset, on too long an answer, and on what is no HTTP", asy
     await expect(open(network, url)).rejects.toThrow();
   });
   await expect(post(network, "http://127.0.0.1:1")).rejects.toThrow(/ECONNREFUSED/);
+});
+
+const accepted = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n";
+
+test("closeIdle closes the idle connections to one peer, so that the next post makes a new one", async () => {
+  const network = createNetwork();
+  await withPeer(accepted, (url, sockets) =>
+    withPeer(accepted, async (otherUrl, otherSockets) => {
+      await post(network, otherUrl);
+      await post(network, url);
+      const closed = once(sockets[0]!, "close");
+      network.closeIdle!(`${url}/raft/stream/message/1`);
+      await closed;
+      expect(await post(network, url)).toMatchObject({ status: 200 });
+      expect([sockets.length, otherSockets[0]!.destroyed]).toEqual([2, false]);
+    }),
+  );
+});
+
+test("a connection is kept while the unused pools of many other peers are dropped", async () => {
+  const network = createNetwork();
+  await withPeer(accepted, async (url, sockets) => {
+    await post(network, url);
+    for (let count = 0; count < 100; count++)
+      await withPeer(refusal, async (other) => void (await post(network, other)));
+    sockets[0]!.once("data", () => sockets[0]!.write(accepted));
+    await post(network, url);
+    expect(sockets).toHaveLength(1);
+  });
+});
+
+test("an attempt to connect ends at its limit", async () => {
+  // The name is never resolved, so no packet is sent.
+  const socket = connect({ host: "peer.invalid", port: 2380, lookup: () => {} });
+  limitConnecting(socket, 10);
+  expect(await once(socket, "error")).toMatchObject([{ message: "no connection in 10 ms" }]);
 });
 
 test("a long body waits for its connection without leaving listeners behind", async () => {
