@@ -18,7 +18,7 @@ export interface Step {
   readonly until?: { readonly output: RegExp; readonly during?: readonly (readonly string[])[] };
   /** Some etcdctl releases wait for ever here; to hang on both sides is equal too. */
   readonly mayHang?: true;
-  /** With `mayHang`: it is not killed before the stock etcdctl, with these arguments, has printed something. */
+  /** Arguments for the stock etcdctl. A command that hangs is killed only after that etcdctl prints something. */
   readonly killedAfter?: string;
   /** How to read standard output before comparing. */
   readonly output?:

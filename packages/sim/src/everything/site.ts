@@ -163,7 +163,7 @@ export class Site {
     return this.#processes.get(node);
   }
 
-  /** Stops a member as SIGTERM does. Only a fault of its disk may make that fail. */
+  /** Stops a member as SIGTERM does. Only an injected fault of its disk or of the backup store may make that fail. */
   async stop(node: Node): Promise<void> {
     const etcd = this.processOf(node)?.etcd;
     if (etcd === undefined) return;
