@@ -30,6 +30,7 @@ const decisions = {
     "orphaned-log": [],
     "other-databases": [],
     "outdated-import": ["find-database", "open-storage"],
+    "pending-voter": ["open-log"],
     placeholder: [],
     "restore-from": [],
     "restore-state": ["placeholder"],
