@@ -22,7 +22,7 @@ export const incidents: Readonly<Record<IncidentKind, Incident>> = {
   neighbour: playNeighbour,
   "replica-faults": playReplicaFaults,
 
-  async restart({ site, random }) {
+  async restart({ site, random, suspend }) {
     const node = random.pick(site.present);
     const { running } = node;
     let isClosed = false;
@@ -30,8 +30,12 @@ export const incidents: Readonly<Record<IncidentKind, Incident>> = {
       isClosed = true;
     };
     void site.stop(node).then(closed);
-    // A supervisor waits for a limited time.
-    await site.until(10_000, () => isClosed || node.running !== running);
+    const hasEnded = (): boolean => isClosed || node.running !== running;
+    if (!(await site.until(deadlines.stopMs, hasEnded))) {
+      // A fault may hold the stop up, but only for as long as it lasts.
+      suspend();
+      if (!(await site.until(deadlines.wholeMs, hasEnded))) site.report(`the stop of ${node.name} does not end`);
+    }
     if (node.running === running) site.cluster.crash(node, { losesPower: false, downMs: random.exponential(1000) });
   },
 
