@@ -228,7 +228,7 @@ function runTool(
     let isTimeout = false;
     const timer = setTimeout(
       async () => {
-        if (step.killedAfter !== undefined) await untilPrinted(side, step.killedAfter.split(" "));
+        if (step.killedAfter !== undefined) await untilPrinted(side, step.killedAfter.split(" ")).catch(reject);
         isTimeout = true;
         child.kill("SIGKILL");
       },
@@ -283,6 +283,7 @@ async function untilPrinted(side: Side, args: readonly string[]): Promise<void> 
   for (const deadlineMs = performance.now() + commandTimeoutMs; performance.now() < deadlineMs; ) {
     if ((await runTool(side, side.stockEtcdctl, args, {})).stdout !== "") return;
   }
+  throw new Error(`etcdctl ${args.join(" ")} has printed nothing within ${commandTimeoutMs} ms`);
 }
 
 async function untilWatched(side: Side, isReached: (watchers: number) => boolean): Promise<void> {
