@@ -1,11 +1,11 @@
 /** Views of a keyspace, against our member and Go etcd. long/sdk-outages.test.ts has restores and lost quorums. */
 
-import { once } from "node:events";
 import { inspect } from "node:util";
 import { connect, Etcd, EtcdClient, json, nodeClock, SocketTransport } from "@etcd-ts/client";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { subject } from "../../harness/contract/client-servers.js";
 import { CuttableProxy } from "../../harness/network/proxy.js";
+import { nextWarning } from "../../harness/vitest/warnings.js";
 
 const summary = (change) =>
   change.type === "put" ? `${change.entry.key}: ${change.previous?.value} > ${change.entry.value}` : `-${change.key}`;
@@ -105,14 +105,12 @@ describe(`a view with ${subject.name}`, () => {
   it("warns of an error that has no listener, and goes on", async () => {
     const { keys } = fresh();
     await using view = await keys.view();
-    const warned = once(process, "warning");
+    const warned = nextWarning("EtcdViewWarning");
     view.on("change", () => {
       throw new Error("a faulty listener");
     });
     await keys.put("a", 1);
-    expect(await warned).toMatchObject([
-      { name: "EtcdViewWarning", detail: expect.stringContaining("a faulty listener") },
-    ]);
+    expect(await warned).toMatchObject({ detail: expect.stringContaining("a faulty listener") });
     await view.waitFor((await keys.put("a", 2)).revision);
     expect(view.get("a")).toBe(2);
   });

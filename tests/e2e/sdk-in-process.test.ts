@@ -1,11 +1,11 @@
 /** The SDK against a member in this process. */
 
-import { once } from "node:events";
 import { compare, EtcdClient, isConcurrencyError, json, op, stm, toText } from "@etcd-ts/client";
 import { etcdForTests, startEtcd } from "@etcd-ts/server";
 import * as hooks from "vitest";
 import { expect, onTestFinished, test } from "vitest";
 import { CuttableProxy } from "../../harness/network/proxy.js";
+import { nextWarning } from "../../harness/vitest/warnings.js";
 
 const etcd = etcdForTests(hooks);
 const portOf = () => Number(etcd.endpoints[0]!.split(":").at(-1));
@@ -85,10 +85,10 @@ test("the oldest candidate is the leader, whatever its key", async () => {
 
 test("by default an invalid value under a followed prefix is a warning of the process", async () => {
   await etcd.client.client.kv.txn({ success: [op.put("c/bad", "{"), op.put("c/good", "1")] });
-  const warned = once(process, "warning");
+  const warned = nextWarning("EtcdInvalidValueWarning");
   const states = etcd.client.keyspace("c/", json()).follow();
   expect((await states.next()).value).toEqual(new Map([["good", 1]]));
-  expect(await warned).toMatchObject([{ name: "EtcdInvalidValueWarning", message: expect.stringContaining("bad") }]);
+  expect(await warned).toMatchObject({ message: expect.stringContaining("bad") });
   await states.return();
 });
 
