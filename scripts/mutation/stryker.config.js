@@ -30,7 +30,6 @@ const decisions = {
     "orphaned-log": [],
     "other-databases": [],
     "outdated-import": ["find-database", "open-storage"],
-    "pending-voter": ["open-log"],
     placeholder: [],
     "restore-from": [],
     "restore-state": ["placeholder"],

@@ -59,6 +59,11 @@ export interface Config {
    * application should call `RawNode.askAllVoters` when a read is not confirmed soon, or it waits for the next heartbeat.
    */
   readonly thrifty?: boolean;
+  /**
+   * @internal The only voter commits and applies the configuration changes in its log before it campaigns. Otherwise an old
+   * copy of its storage could lead alone, although its log has added a second voter.
+   */
+  readonly commitsChangesAlone?: boolean;
   /** Let configuration changes into the log that the current configuration seems to forbid. */
   readonly disableConfChangeValidation?: boolean;
   /** A leader that a configuration change removes or demotes steps down. */
@@ -90,6 +95,7 @@ export function completeConfig(config: Config): CompleteConfig {
     disableProposalForwarding: config.disableProposalForwarding ?? false,
     skipCommitResponses: config.skipCommitResponses ?? config.skipCommitAnswers ?? false,
     thrifty: config.thrifty ?? false,
+    commitsChangesAlone: config.commitsChangesAlone ?? false,
     disableConfChangeValidation: config.disableConfChangeValidation ?? false,
     stepDownOnRemoval: config.stepDownOnRemoval ?? false,
   };

@@ -378,7 +378,23 @@ export class Raft {
     } else if (!this.promotable()) {
       // A node that avoids leadership may be asked at every tick, and its owner has already said why.
       this.logger[this.avoidsLeadership ? "debug" : "warning"](`${this.name} is unpromotable and can not campaign`);
-    } else if (this.#hasUnappliedConfChange()) {
+    } else {
+      this.#commitChangeIfAlone();
+      this.#campaignUnlessChanging(kind);
+    }
+  }
+
+  /**
+   * The commit index is saved later than the entries, so a restart can lose it. An entry was committed as soon as the only
+   * voter had stored it, and that holds up to and including the next configuration change.
+   */
+  #commitChangeIfAlone(): void {
+    if (!this.config.commitsChangesAlone || !this.tracker.isOnlyVoter(this.id)) return;
+    this.log.commitTo(this.#nextConfChange(this.log.unstable.offset) ?? 0);
+  }
+
+  #campaignUnlessChanging(kind: CampaignKind): void {
+    if (this.#nextConfChange(this.log.committed + 1) !== undefined) {
       this.logger.warning(
         `${this.name} cannot campaign at term ${this.term} since there are still pending configuration changes to apply`,
       );
@@ -388,15 +404,16 @@ export class Raft {
     }
   }
 
-  #hasUnappliedConfChange(): boolean {
-    const end = this.log.committed + 1;
+  /** The index of the first configuration change that is not applied and comes before `end`. */
+  #nextConfChange(end: number): number | undefined {
     for (let lo = this.log.applied + 1; lo < end; ) {
       const page = this.log.slice(lo, end, scanPageSize);
       if (page === "compacted") throw new RaftError("invalid-storage", "unapplied entries were compacted");
-      if (page.some((entry) => entry.type !== EntryType.normal)) return true;
+      const change = page.find((entry) => entry.type !== EntryType.normal);
+      if (change !== undefined) return change.index;
       lo += page.length;
     }
-    return false;
+    return undefined;
   }
 
   campaign(kind: CampaignKind): void {

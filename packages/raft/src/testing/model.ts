@@ -199,6 +199,7 @@ class ModelGroup {
       stepDownOnRemoval: random.chance(0.5),
       disableProposalForwarding: random.chance(0.2),
       thrifty: seed % 2 === 0,
+      commitsChangesAlone: seed % 3 !== 0,
     };
     const count = random.between(1, 7);
     const voters = Array.from({ length: count }, (_, i) => BigInt(i + 1));

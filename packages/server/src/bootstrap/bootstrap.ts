@@ -316,6 +316,7 @@ function makeRaft(env: Env, config: MemberConfig, opened: OpenedLog, memberLimit
     preVote: config.preVote,
     skipCommitResponses: true,
     thrifty: true,
+    commitsChangesAlone: true,
   });
   if (opened.bootstrapPeers !== undefined) raft.bootstrap(opened.bootstrapPeers);
   return raft;

@@ -9,17 +9,7 @@ import { segmentName } from "../storage/wal/names.js";
 import { withDirectory } from "../storage/wal/testing/directory.js";
 import { loggedMetadata } from "./log-owner.js";
 import { openLog } from "./open-log.js";
-import {
-  change,
-  defaults,
-  directories,
-  emptyEntries,
-  logOptions,
-  member,
-  memberEnv,
-  writeFile,
-  writeLog,
-} from "./testing/memory-member.js";
+import { defaults, directories, logOptions, member, memberEnv, writeFile, writeLog } from "./testing/memory-member.js";
 
 const env = createNodeEnv({ logLevel: "error" });
 const state = { facts: { description: "the database", applied: { index: 0, term: 0 }, knowsMember: () => false } };
@@ -104,23 +94,6 @@ describe("a member with a log", () => {
       expect(await env.disk.list(member)).toEqual(names);
     },
   );
-
-  const [promotion, newLearner] = [change("addNode", 2n), change("addLearnerNode", 3n)];
-  test.each([
-    ["a second voter's addition, if it is the only voter", { 5: promotion }, {}, 5],
-    ["that addition, if only a new learner comes before it", { 4: newLearner, 6: promotion }, {}, 6],
-    ["that addition, if its database has applied an earlier one", { 1: promotion, 5: promotion }, {}, 5],
-    ["nothing more, if it is one of two voters", { 5: change("addNode", 3n) }, { voters: [1n, 2n], learners: [] }, 3],
-    ["nothing more, if another member is the only voter", { 5: promotion }, { voters: [2n], learners: [1n] }, 3],
-    ["nothing more, if the second voter is committed already", { 2: promotion, 5: change("addNode", 3n) }, {}, 3],
-    ["nothing more, if only a learner is added", { 5: newLearner }, {}, 3],
-    ["nothing more, if a request has the bytes of an addition", { 5: { ...promotion, type: 0 } }, {}, 3],
-  ])("commits at its start %s", async (_, changes, given, commit) => {
-    const env = memberEnv();
-    await writeLog(env, { entries: emptyEntries(7).map((entry, at) => changes[at + 1] ?? entry), commit: 3 });
-    const { log } = await start(env, { index: 1, voters: [1n], learners: [2n], ...given });
-    expect([log.initialState().hardState, log.lastIndex()]).toEqual([{ term: 2, vote: 1n, commit }, 7]);
-  });
 
   test.each([
     ["has lost records", { index: 10 }],

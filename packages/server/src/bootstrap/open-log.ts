@@ -24,7 +24,6 @@ import { refuseOlderCluster, refuseWrongMembers } from "./import-checks.js";
 import { checkForgotNothing, checkLearners, checkNotBootstrapped, joinCluster } from "./join.js";
 import { clearLossEvidence, readLossEvidence } from "./lost-records.js";
 import { type DatabaseFacts, findMatchingRecord } from "./matching-snapshot-record.js";
-import { commitPendingVoter } from "./pending-voter.js";
 import { noteForcedStart } from "./restored-history.js";
 
 export interface Identity {
@@ -147,13 +146,11 @@ async function resumeLog(
     env.logger.log("warn", message, { "wal-dir": directory });
   }
   let { hardState, entries } = opened;
-  const confState = state.membership.confState();
   if (config.forceNewCluster) {
     const applied = { index: consistent.index, members: state.membership.members() };
     const note = (): Promise<void> => noteForcedStart(env.disk, memberDirectory);
     ({ hardState, entries } = await forceNewCluster(env, opened, { memberId: nodeId, clusterId, applied }, note));
   } else {
-    hardState = commitPendingVoter(opened, nodeId, { index: consistent.index, voters: confState.voters });
     env.logger.log("info", "restarting local member", {
       "cluster-id": clusterId.toString(16),
       "local-member-id": nodeId.toString(16),
@@ -161,6 +158,7 @@ async function resumeLog(
     });
   }
   const log = new MemoryStorage();
+  const confState = state.membership.confState();
   log.applySnapshot({ data: undefined, metadata: { index: mark.index, term: mark.term, confState } });
   log.setHardState(hardState);
   log.append(entries);
