@@ -63,6 +63,30 @@ test("a leader that has removed itself stops, although no peer can tell it to", 
   expect(await scenario.put(await scenario.leader())).toMatchObject({ kind: "ok" });
 });
 
+test.each(["leader", "follower"])(
+  "a %s that has confirmed the other voter's removal survives a power cut",
+  async (role) => {
+    const { scenario, leader, follower } = await scriptedCluster({ members: 2 });
+    const [survivor, removed] = role === "leader" ? [leader, follower] : [follower, leader];
+    await scenario.run(6000);
+    const id = removed.member.memberId;
+    expect(await scenario.call(survivor, cluster.memberRemove, { id })).toMatchObject({ kind: "ok" });
+    scenario.cluster.crash(removed, { losesPower: true, downMs: 1e9 });
+    scenario.cluster.crash(survivor, { losesPower: true, downMs: 0 });
+    expect(await scenario.put(await scenario.leader())).toMatchObject({ kind: "ok" });
+  },
+);
+
+test("a member that has confirmed a peer's new URL knows it after a power cut", async () => {
+  const { scenario, leader, follower } = await scriptedCluster({ members: 2 });
+  const [id, peerUrls] = [follower.member.memberId, ["http://10.9.9.9:2380"]];
+  expect(await scenario.call(leader, cluster.memberUpdate, { id, peerUrls })).toMatchObject({ kind: "ok" });
+  scenario.cluster.crash(follower, { losesPower: true, downMs: 1e9 });
+  scenario.cluster.crash(leader, { losesPower: true, downMs: 0 });
+  await scenario.run(10_000);
+  expect(leader.member.membership.members().find((member) => member.id === id).peerUrls).toEqual(peerUrls);
+});
+
 test("a member that stops ends the waits for an index", async () => {
   const { scenario, leader } = await scriptedCluster({ members: 1 });
   const done = vi.fn();

@@ -34,7 +34,7 @@ export function memberFields(member: ClusterMember): MemberInit {
 
 /** What the cluster service needs of the member. */
 export type ClusterMemberPorts = AskedMember &
-  Pick<Member, "connections" | "headerFields" | "newMemberId" | "requests">;
+  Pick<Member, "backend" | "connections" | "headerFields" | "newMemberId" | "requests">;
 
 export function clusterServices(member: ClusterMemberPorts, options: ClusterServiceOptions): Handlers {
   const allMembers = (): MemberInit[] => member.membership.members().map(memberFields);
@@ -46,6 +46,11 @@ export function clusterServices(member: ClusterMemberPorts, options: ClusterServ
       else done();
     });
     context.onCancel(cancel);
+  };
+
+  /** A member that forgets a removal or a new URL in a crash may need the vote of a peer that it cannot reach. */
+  const whenStored = (context: Context, done: () => void): void => {
+    member.backend.flush().then(done, () => context.refuse("stopped"));
   };
 
   return new Map([
@@ -76,7 +81,9 @@ export function clusterServices(member: ClusterMemberPorts, options: ClusterServ
         if (reason !== undefined) return context.refuse(reason);
       }
       change(context, removeMemberChange(id), () => {
-        respond({ header: member.headerFields(0), members: allMembers() });
+        const response = { header: member.headerFields(0), members: allMembers() };
+        if (id === member.memberId) respond(response);
+        else whenStored(context, () => respond(response));
       });
     }),
 
@@ -85,7 +92,8 @@ export function clusterServices(member: ClusterMemberPorts, options: ClusterServ
       const urls = parseUrls(peerUrls);
       if (urls.kind === "invalid") return context.refuse("memberBadURLs");
       change(context, updateMemberChange(id, urls.urls), () => {
-        respond({ header: member.headerFields(0), members: allMembers() });
+        const response = { header: member.headerFields(0), members: allMembers() };
+        whenStored(context, () => respond(response));
       });
     }),
 
