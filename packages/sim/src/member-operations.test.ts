@@ -87,6 +87,17 @@ test("a member that has confirmed a peer's new URL knows it after a power cut", 
   expect(leader.member.membership.members().find((member) => member.id === id).peerUrls).toEqual(peerUrls);
 });
 
+test("a member that lost power just after it added a second voter does not elect itself", async () => {
+  const { scenario, leader } = await scriptedCluster({ members: 1 });
+  const term = () => leader.member.raftStatus().hardState.term;
+  const before = term();
+  const added = await scenario.call(leader, cluster.memberAdd, { peerUrls: ["http://10.9.9.9:2380"] });
+  expect(added).toMatchObject({ kind: "ok" });
+  scenario.cluster.crash(leader, { losesPower: true, downMs: 0 });
+  await scenario.run(10_000);
+  expect([leader.member.membership.members().length, term()]).toEqual([2, before]);
+});
+
 test("a member that stops ends the waits for an index", async () => {
   const { scenario, leader } = await scriptedCluster({ members: 1 });
   const done = vi.fn();
