@@ -36,6 +36,11 @@ export function memberFields(member: ClusterMember): MemberInit {
 export type ClusterMemberPorts = AskedMember &
   Pick<Member, "backend" | "connections" | "headerFields" | "newMemberId" | "requests">;
 
+/** A member that forgets a removal or a new URL in a crash may need the vote of a peer that it cannot reach. */
+function whenStored(member: Pick<Member, "backend">, context: Context, done: () => void): void {
+  member.backend.flush().then(done, () => context.refuse("stopped"));
+}
+
 export function clusterServices(member: ClusterMemberPorts, options: ClusterServiceOptions): Handlers {
   const allMembers = (): MemberInit[] => member.membership.members().map(memberFields);
 
@@ -46,11 +51,6 @@ export function clusterServices(member: ClusterMemberPorts, options: ClusterServ
       else done();
     });
     context.onCancel(cancel);
-  };
-
-  /** A member that forgets a removal or a new URL in a crash may need the vote of a peer that it cannot reach. */
-  const whenStored = (context: Context, done: () => void): void => {
-    member.backend.flush().then(done, () => context.refuse("stopped"));
   };
 
   return new Map([
@@ -83,7 +83,7 @@ export function clusterServices(member: ClusterMemberPorts, options: ClusterServ
       change(context, removeMemberChange(id), () => {
         const response = { header: member.headerFields(0), members: allMembers() };
         if (id === member.memberId) respond(response);
-        else whenStored(context, () => respond(response));
+        else whenStored(member, context, () => respond(response));
       });
     }),
 
@@ -93,7 +93,7 @@ export function clusterServices(member: ClusterMemberPorts, options: ClusterServ
       if (urls.kind === "invalid") return context.refuse("memberBadURLs");
       change(context, updateMemberChange(id, urls.urls), () => {
         const response = { header: member.headerFields(0), members: allMembers() };
-        whenStored(context, () => respond(response));
+        whenStored(member, context, () => respond(response));
       });
     }),
 
