@@ -390,7 +390,8 @@ export class Raft {
    */
   #commitChangeIfAlone(): void {
     if (!this.config.commitsChangesAlone || !this.tracker.isOnlyVoter(this.id)) return;
-    this.log.commitTo(this.#nextConfChange(this.log.unstable.offset) ?? 0);
+    const storedChange = this.#nextConfChange(this.log.unstable.offset);
+    if (storedChange !== undefined) this.log.commitTo(storedChange);
   }
 
   #campaignUnlessChanging(kind: CampaignKind): void {
