@@ -36,7 +36,10 @@ export function memberFields(member: ClusterMember): MemberInit {
 export type ClusterMemberPorts = AskedMember &
   Pick<Member, "backend" | "connections" | "headerFields" | "newMemberId" | "requests">;
 
-/** A member that forgets a removal or a new URL in a crash may need the vote of a peer that it cannot reach. */
+/**
+ * Calls `done` once the database has stored what is applied. A member that lost a removal or a new peer URL in a crash
+ * could wait for the vote of a peer that it cannot reach.
+ */
 function whenStored(member: Pick<Member, "backend">, context: Context, done: () => void): void {
   member.backend.flush().then(done, () => context.refuse("stopped"));
 }
@@ -82,6 +85,7 @@ export function clusterServices(member: ClusterMemberPorts, options: ClusterServ
       }
       change(context, removeMemberChange(id), () => {
         const response = { header: member.headerFields(0), members: allMembers() };
+        // A member that has removed itself is about to stop, so it responds at once.
         if (id === member.memberId) respond(response);
         else whenStored(member, context, () => respond(response));
       });

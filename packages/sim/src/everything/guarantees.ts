@@ -74,7 +74,7 @@ export const deadlines = {
   wholeMs: 40_000,
   /** From the moment that an outsider and the members can reach each other until it stops serving. */
   meetingMs: 15_000,
-  /** From SIGTERM until the other faults are ended, to see whether they hold up the stop. */
+  /** How long a stop may take before the simulator ends the faults that may be holding it up. */
   stopMs: 10_000,
 
   /** From the loss of a backup file until the lag shows it. The store is listed once a minute. */
