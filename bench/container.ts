@@ -45,6 +45,19 @@ export function createContainer({ cores = availableParallelism(), memoryBytes }:
   };
 }
 
+/** Limits a running process to a part of a core. Returns a function to call when it has ended. */
+export function limitCpu(pid: number, cores: number): () => void {
+  const name = `etcd-bench-cpu-${pid}`;
+  const quotaUs = Math.round(cores * periodUs);
+  const isVersion2 = existsSync(`${root}/cgroup.controllers`);
+  const directory = join(isVersion2 ? root : ownGroup("cpu"), name);
+  mkdirSync(directory);
+  if (isVersion2) writeFileSync(join(directory, "cpu.max"), `${quotaUs} ${periodUs}`);
+  else writeFileSync(join(directory, "cpu.cfs_quota_us"), `${quotaUs}`);
+  writeFileSync(join(directory, "cgroup.procs"), `${pid}`);
+  return () => rmdirSync(directory);
+}
+
 /** The directory of this process's group in a hierarchy of version 1. */
 function ownGroup(controller: string): string {
   const lines = readFileSync("/proc/self/cgroup", "utf8").split("\n");

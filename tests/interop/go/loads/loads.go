@@ -2,6 +2,7 @@
 package loads
 
 import (
+	"crypto/tls"
 	"encoding/json"
 	"flag"
 	"log"
@@ -37,14 +38,25 @@ func ConnectAsRoot(endpoints []string) *clientv3.Client {
 
 func connect(endpoints []string, certFile, keyFile string, options []grpc.DialOption) *clientv3.Client {
 	config := clientv3.Config{Endpoints: endpoints, DialOptions: options, Logger: zap.NewNop()}
-	var err error
 	if *caFile != "" {
-		config.TLS, err = transport.TLSInfo{TrustedCAFile: *caFile, CertFile: certFile, KeyFile: keyFile}.ClientConfig()
-		Must(err)
+		config.TLS = tlsConfig(certFile, keyFile)
 	}
 	client, err := clientv3.New(config)
 	Must(err)
 	return client
+}
+
+// TLS returns the user's settings, for a connection without etcd's client. The files are read only once.
+func TLS() *tls.Config {
+	pair, err := tls.LoadX509KeyPair(*certFile, *keyFile)
+	Must(err)
+	return &tls.Config{RootCAs: tlsConfig(*certFile, *keyFile).RootCAs, Certificates: []tls.Certificate{pair}}
+}
+
+func tlsConfig(certFile, keyFile string) *tls.Config {
+	config, err := transport.TLSInfo{TrustedCAFile: *caFile, CertFile: certFile, KeyFile: keyFile}.ClientConfig()
+	Must(err)
+	return config
 }
 
 // Latencies count from when a call was due, however slow the server is.

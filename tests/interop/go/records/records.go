@@ -11,7 +11,12 @@ import (
 
 // Input yields the records of standard input until it ends. Each has two big-endian uint32 sizes, the key and the value.
 func Input(yield func(key, value string) bool) {
-	input := bufio.NewReaderSize(os.Stdin, 64<<10)
+	Read(os.Stdin, yield)
+}
+
+// Read is Input for any source.
+func Read(source io.Reader, yield func(key, value string) bool) {
+	input := bufio.NewReaderSize(source, 64<<10)
 	for {
 		var sizes [8]byte
 		if _, err := io.ReadFull(input, sizes[:]); err == io.EOF {

@@ -1,0 +1,92 @@
+/** One surge on a new cluster of three secured members, through Go's gRPC (tests/interop/go/overloadload). */
+
+import { readFileSync } from "node:fs";
+import { EtcdClient } from "@etcd-ts/client";
+import type { Trio } from "../../harness/measurement/trio.js";
+import type { Member, MemberOptions } from "../../harness/member.js";
+import { limitCpu } from "../container.js";
+import { GoLoad } from "../go-program.js";
+import type { Security } from "../secured.js";
+import type { Kind, Surge } from "./loads.js";
+
+export interface SurgeOptions {
+  readonly security: Security;
+  readonly podsFile: string;
+  readonly seconds: number;
+  /** By default all calls go to one follower. */
+  readonly allEndpoints: boolean;
+}
+
+/** See `surgeReport` in the load generator. */
+export interface SurgeReport {
+  readonly goodput: Readonly<Record<string, number>>;
+  readonly light: Readonly<Record<"calls" | "failedUpdates" | "failedGets" | "failedProbes", number>> & {
+    readonly lostLease: boolean;
+  };
+  readonly refused: number;
+  readonly wasted: number;
+  readonly recoverySeconds: number;
+  readonly elections: number;
+  readonly loadCores: number;
+  readonly loadLateMs: number;
+}
+
+export interface SurgeResult extends SurgeReport {
+  /** Calls a second that patient callers got. */
+  readonly capacity: Readonly<Record<string, number>>;
+  /** The members' warnings about leadership. */
+  readonly warnings: readonly string[];
+}
+
+const warmUpSeconds = 2;
+const capacitySeconds = 4;
+
+export async function runSurge(server: MemberOptions, surge: Surge, options: SurgeOptions): Promise<SurgeResult> {
+  const { security, podsFile, seconds } = options;
+  const flags = ["--quota-backend-bytes", String(8 * 2 ** 30)];
+  const trio = await security.startTrio({ ...server, flags }, "/registry/");
+  const removals: (() => void)[] = [];
+  let load: GoLoad | undefined;
+  try {
+    const urls = (options.allEndpoints ? trio.members : [await followerOf(trio, security)]).map(urlOf);
+    load = new GoLoad("overloadload", [`-pods=${podsFile}`, ...security.loadFlags, ...urls]);
+    await load.next();
+    await capacityOf(load, surge.kinds, warmUpSeconds / Math.sqrt(surge.kinds.length));
+    for (const { pid } of trio.members) removals.push(limitCpu(pid as number, surge.cores));
+    const capacity = await capacityOf(load, surge.kinds, capacitySeconds);
+    const rates = surge.kinds.map((kind) => [kind, ((capacity[kind] ?? 0) * surge.factor) / surge.kinds.length]);
+    const { attempts } = surge;
+    const command = { seconds, rates: Object.fromEntries(rates), attempts, closed: attempts === undefined };
+    const report = await load.next<SurgeReport>(JSON.stringify(command));
+    return { ...report, capacity, warnings: trio.members.flatMap(leadershipWarnings) };
+  } finally {
+    await load?.close();
+    await trio.close();
+    for (const remove of removals) remove();
+  }
+}
+
+async function capacityOf(load: GoLoad, kinds: readonly Kind[], seconds: number): Promise<Record<string, number>> {
+  const rates: Record<string, number> = {};
+  for (const kind of kinds) rates[kind] = await load.next<number>(JSON.stringify({ capacity: kind, seconds }));
+  return rates;
+}
+
+function urlOf({ host, port }: Member): string {
+  return `https://${host}:${port}`;
+}
+
+async function followerOf(trio: Trio, security: Security): Promise<Member> {
+  for (const member of trio.members) {
+    const client = new EtcdClient({ endpoints: [urlOf(member)], tls: security.tlsOf("root") });
+    const { header, leader } = await client.maintenance.status().finally(() => client.close());
+    if (header?.memberId !== leader) return member;
+  }
+  throw new Error("no member is a follower");
+}
+
+function leadershipWarnings({ logFile }: Member): readonly string[] {
+  return readFileSync(logFile, "utf8")
+    .split("\n")
+    .filter((line) => /leadership|taking over|stalled/.test(line));
+}
