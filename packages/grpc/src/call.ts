@@ -87,6 +87,8 @@ export interface ServerCall {
   readonly timeoutMs: number | undefined;
   /** When a unary call's request arrived, or a stream was opened, in monotonic milliseconds. */
   readonly arrivedMs: number;
+  /** @internal When `timeoutMs` ends. A large request may arrive long after that time has begun. */
+  readonly deadlineMs?: number;
   /** True once the call has ended for whatever reason. */
   readonly ended: boolean;
 
@@ -117,6 +119,8 @@ export interface ServerCall {
   keep?(request: Uint8Array): Uint8Array;
   /** Ends the call with a status. */
   end(status: Status): void;
+  /** @internal As `end`, but the client gets the status only at `atMs`. */
+  endLater?(status: Status, atMs: number): void;
   /** Bytes accepted by `send` and not yet handed to the socket. */
   readonly unsentBytes: number;
   /**

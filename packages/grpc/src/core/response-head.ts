@@ -49,9 +49,18 @@ export function trailersBlock(status: Status): Uint8Array {
   return encodeHeaderBlock(statusFields(status));
 }
 
-/** Headers and trailers in one. */
+/** An overloaded server sends the same refusal thousands of times. */
+let lastTrailersOnly: { readonly head: ResponseHead; readonly status: Status; readonly block: Uint8Array } | undefined;
+
+/** Headers and trailers in one. The block may be shared, and must not be changed. */
 export function trailersOnlyBlock(head: ResponseHead, status: Status): Uint8Array {
-  return encodeHeaderBlock([...head.fields, ...statusFields(status)]);
+  const last = lastTrailersOnly;
+  const isPlain = status.trailers === undefined;
+  if (isPlain && last?.head === head && last.status.code === status.code && last.status.message === status.message)
+    return last.block;
+  const block = encodeHeaderBlock([...head.fields, ...statusFields(status)]);
+  if (isPlain) lastTrailersOnly = { head, status: { code: status.code, message: status.message }, block };
+  return block;
 }
 
 /** A trailers-only response without a call. */

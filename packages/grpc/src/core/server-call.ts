@@ -18,6 +18,7 @@ import type { Http2Connection } from "./connection.js";
 import type { GrpcRequest } from "./grpc-request.js";
 import type { HeaderBlock } from "./hpack-decoder.js";
 import { parseTrailers } from "./message-head.js";
+import { LateEnd } from "./late-end.js";
 import { type Gunzip, MessageReader, messagePrefixBytes } from "./message-reader.js";
 import { ErrorCode, frameHeaderBytes, readUint32, writeUint32 } from "./protocol.js";
 import { okFrame, type ResponseHead, responseHead, trailersBlock, trailersOnlyBlock } from "./response-head.js";
@@ -235,6 +236,17 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     this.#finish(status.code);
     if (this.#headersSent) connection.endStream(this.#stream, trailersBlock(status));
     else connection.sendHeaders(this.#stream, trailersOnlyBlock(this.#head, status), true);
+  }
+
+  /** @internal */
+  endLater(status: Status, atMs: number): void {
+    const { connection, refusal, timers } = this.#config;
+    if (this.ended || this.#headersSent || atMs <= connection.nowMs || refusal?.() !== undefined)
+      return this.end(status);
+    this.#finish(status.code);
+    const late = new LateEnd(this.#config, this.#stream, trailersOnlyBlock(this.#head, status));
+    this.#stream.sink = late;
+    timers.schedule(late, atMs);
   }
 
   pauseReceiving(): void {

@@ -16,6 +16,7 @@ import { parseRequest, type RequestHead } from "./message-head.js";
 import type { Gunzip } from "./message-reader.js";
 import type { ChunkPool } from "./output.js";
 import { ErrorCode } from "./protocol.js";
+import { RequestMemo } from "./request-memo.js";
 import { refusalBlock } from "./response-head.js";
 import type { OutputLoad } from "./send-scheduler.js";
 import { GrpcServerCall, type ServerCallConfig } from "./server-call.js";
@@ -62,6 +63,7 @@ export class ServerConnection implements ConnectionRole {
   readonly #config: ServerConnectionConfig;
   readonly #owner: ServerConnectionOwner;
   readonly #callConfig: ServerCallConfig;
+  readonly #requests = new RequestMemo();
   #hasHadExchange = false;
   #hasHadCall = false;
   #isDismissed = false;
@@ -87,7 +89,7 @@ export class ServerConnection implements ConnectionRole {
   onStream(stream: Http2Stream, block: HeaderBlock, endStream: boolean): void {
     let judged = block.memo as Judged | undefined;
     if (judged === undefined) {
-      judged = this.#judge(block);
+      judged = this.#requests.find(block.fields) ?? this.#judge(block);
       block.memo = judged;
     }
     switch (judged.kind) {
@@ -134,7 +136,9 @@ export class ServerConnection implements ConnectionRole {
     if (head === undefined) return { kind: "malformed" };
     const contentType = head.fields.find((field) => field.name === "content-type")?.value ?? "";
     if (this.#config.http !== undefined && !isGrpcContentType(contentType)) return { kind: "http", head };
-    return parseGrpcRequest(head, this.#config.services);
+    const request = parseGrpcRequest(head, this.#config.services);
+    if (request.kind === "call") this.#requests.add(block.fields, request);
+    return request;
   }
 
   #openExchange(stream: Http2Stream, head: RequestHead, endStream: boolean): void {

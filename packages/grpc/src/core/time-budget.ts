@@ -51,6 +51,11 @@ export class TimeBudget {
     this.#capMs = Math.max(capMsMin, Math.min(heartbeatMs, electionTimeoutMs / iterationsPerElectionMin));
   }
 
+  /** What all shares together may take of an iteration. */
+  get capMs(): number {
+    return this.#capMs;
+  }
+
   /** The share's part of the cap. */
   maxMs(share: Share): number {
     return (this.#capMs * shares[share].percent) / 100;

@@ -12,7 +12,7 @@ export type PortPlace = Pick<ListenOptions, "host" | "port" | "path"> & { readon
 /**
  * The listen backlog. With a small one, a burst of connections makes some clients wait a second for a retransmission.
  */
-const backlog = 4096;
+export const backlog = 4096;
 /** Connections that wait to be served; one more is closed. */
 const waitingMax = 1024;
 

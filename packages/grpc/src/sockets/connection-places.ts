@@ -57,6 +57,10 @@ export class ConnectionPlaces {
     return this.#connections.size;
   }
 
+  get freeCount(): number {
+    return Math.max(0, this.#options.max - this.#connections.size);
+  }
+
   /** Whether a new connection from `address` would be admitted. This dismisses no connection. */
   mayTake(address: string): boolean {
     const { max, perAddressMax, observer } = this.#options;

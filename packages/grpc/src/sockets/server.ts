@@ -13,7 +13,7 @@ import { ServerConnection } from "../core/server-connection.js";
 import type { UploadBudget } from "../core/upload-budget.js";
 import type { HttpHandler } from "../http.js";
 import type { ResponseGate, ResponseHolder } from "../response-gate.js";
-import { BoundPort, type PortPlace } from "./bound-port.js";
+import { BoundPort, backlog, type PortPlace } from "./bound-port.js";
 import { ConnectionPlaces, type PlacesObserver, type TrackedConnection } from "./connection-places.js";
 import { AttachedServer } from "./deprecated.js";
 import { flushResponses } from "./flush-batch.js";
@@ -252,8 +252,10 @@ export class GrpcServer {
     // Browsers offer both protocols, and gRPC clients only HTTP/2.
     const protocols = (): readonly string[] => (isRefusing() ? http1Only : allProtocols);
     const onPlain = takesPlain ? accept : undefined;
+    // Waiting connections hold files too, so the ports share half of the places that are left.
+    const waitingMax = (): number => Math.min(backlog, this.#places.freeCount / (2 * this.#acceptors.size));
     const acceptor = new TlsAcceptor(
-      { tls, guard, protocols, isRefusing, handshakesMax, handshakeTimeoutMs, onPlain, onLimit },
+      { tls, guard, protocols, isRefusing, handshakesMax, waitingMax, handshakeTimeoutMs, onPlain, onLimit },
       accept,
     );
     this.#acceptors.add(acceptor);

@@ -12,6 +12,7 @@ import { acceptPriority } from "./accept-priority.js";
 import { flushBatch } from "./flush-batch.js";
 import { loopBudget } from "./loop-budget.js";
 import type { NodeTimers } from "./node-timers.js";
+import { readingLimit } from "./reading-limit.js";
 import { setImmediate, setTimeout } from "./real-timers.js";
 
 /** The pool of all sockets of this process: chunks are of Node's kind, so that writing them makes no copy. */
@@ -26,6 +27,9 @@ const goodbyeMs = 1000;
  */
 const heavyChunk = { bytes: 32 * 1024, frames: 256, ms: 1 } as const;
 
+/** The count of recent frames halves in this time. */
+const framesHalfLifeMs = 1000;
+
 export class SocketDriver {
   readonly #socket: Socket;
   readonly #timers: NodeTimers;
@@ -38,6 +42,8 @@ export class SocketDriver {
   /** Reading is suspended for the connection's `readDelayMs`, after a heavy chunk, or for new connections. */
   #throttled = false;
   #ending = false;
+  /** The connection's recent frames, as of the last time that it had to wait for the `readingLimit`. */
+  readonly #recent = { frames: 0, frameCount: 0, atMs: 0 };
   readonly #onError: OnError | undefined;
 
   /** `onError` receives exceptions, which end the connection. Without it they are rethrown. */
@@ -52,11 +58,11 @@ export class SocketDriver {
   start(received: Uint8Array | undefined): void {
     const socket = this.#socket;
     socket.setNoDelay(true);
-    socket.on("data", (chunk: Buffer) => (acceptPriority.isPausing ? this.#putOff(chunk) : this.#onData(chunk)));
+    socket.on("data", (chunk: Buffer) => this.#onChunk(chunk));
     socket.on("end", () => this.#onGone("the peer closed the connection"));
     socket.on("error", (error) => this.#onGone(error.message));
     socket.on("close", () => this.#onGone("the socket was closed"));
-    if (received !== undefined) this.#onData(received);
+    if (received !== undefined) this.#onData(received, this.#timers.now());
     else this.flush();
   }
 
@@ -68,20 +74,37 @@ export class SocketDriver {
     else flushBatch.add(this);
   }
 
-  #putOff(chunk: Uint8Array): void {
+  #onChunk(chunk: Uint8Array): void {
     if (this.#ending) return;
+    const nowMs = this.#timers.now();
+    if (acceptPriority.isPausing) acceptPriority.afterPause(this.#putOff(chunk));
+    else if (readingLimit.admits(chunk.length, nowMs)) this.#onData(chunk, nowMs);
+    else readingLimit.wait({ recentFrames: this.#recentFrames(nowMs), resume: this.#putOff(chunk) });
+  }
+
+  /** Leaves the chunk in the socket. Returns the function that resumes reading. */
+  #putOff(chunk: Uint8Array): () => void {
     this.#throttled = true;
     this.#control();
     this.#socket.unshift(chunk);
-    acceptPriority.afterPause(() => this.#resume());
+    return () => this.#resume();
   }
 
-  #onData(chunk: Uint8Array): void {
-    if (this.#ending) return;
+  /** New frames count as if they had arrived evenly since the last call. */
+  #recentFrames(nowMs: number): number {
+    const recent = this.#recent;
+    const { frameCount } = this.#connection;
+    const halfLives = (nowMs - recent.atMs) / framesHalfLifeMs;
+    recent.frames = recent.frames / 2 ** halfLives + (frameCount - recent.frameCount) / Math.max(1, halfLives);
+    recent.frameCount = frameCount;
+    recent.atMs = nowMs;
+    return recent.frames;
+  }
+
+  #onData(chunk: Uint8Array, beganMs: number): void {
     this.#receiving = true;
     // A plain view: what handlers are shown must not be a Buffer, whose `slice` would share its bytes.
     const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
-    const beganMs = this.#timers.now();
     const framesBefore = this.#connection.frameCount;
     try {
       this.#connection.receive(bytes, beganMs);

@@ -5,8 +5,10 @@
  */
 
 import type { Socket } from "node:net";
+import { performance } from "node:perf_hooks";
 import { createServer, type TLSSocket, type TlsOptions, type Server as TlsServer } from "node:tls";
 import { acceptPriority } from "./accept-priority.js";
+import { HandshakeQueue } from "./handshake-queue.js";
 import { clearTimeout, setImmediate, setTimeout } from "./real-timers.js";
 import { alertRecord, alertSecret, type TlsAlert } from "./tls-alert.js";
 
@@ -36,6 +38,8 @@ export interface TlsAcceptorOptions {
   readonly isRefusing?: () => boolean;
   /** Handshakes under way. Default 512. */
   readonly handshakesMax?: number | undefined;
+  /** @internal How many more connections may wait for their handshake to begin. Default: none. */
+  readonly waitingMax?: () => number;
   /** Default 10 s. */
   readonly handshakeTimeoutMs?: number | undefined;
   /** Receives connections that do not begin with a handshake. Without it they fail as bad handshakes. */
@@ -47,6 +51,8 @@ export interface TlsAcceptorOptions {
 /** The first byte of a TLS connection: a record with a part of the handshake. Source: RFC 8446 §5.1. */
 const handshakeRecord = 22;
 const recordHeadBytes = 5;
+/** The largest record. Source: RFC 8446 §5.1. */
+const helloBytesMax = recordHeadBytes + 2 ** 14;
 
 export class TlsAcceptor {
   /** Listens nowhere: it is given connections. */
@@ -65,6 +71,9 @@ export class TlsAcceptor {
    */
   readonly #silent: Map<string, Socket> = new Map();
   readonly #heard: Map<string, Socket> = new Map();
+  readonly #queue: HandshakeQueue;
+  /** Those in the queue are not under way. */
+  readonly #queued: Set<Socket> = new Set();
   /** What an alert would be encrypted with, until the handshake has ended. */
   readonly #secrets: WeakMap<TLSSocket, Buffer> = new WeakMap();
 
@@ -79,6 +88,11 @@ export class TlsAcceptor {
     this.#onSecure = onSecure;
     this.#onPlain = options.onPlain;
     this.#onLimit = options.onLimit;
+    this.#queue = new HandshakeQueue({
+      now: () => performance.now(),
+      defer: (callback) => void setImmediate(callback),
+      waitingMax: options.waitingMax ?? (() => 0),
+    });
     this.#server = createServer({
       ...(options.protocols && alpnOptions(options.protocols)),
       minVersion: "TLSv1.2",
@@ -104,23 +118,41 @@ export class TlsAcceptor {
 
   /** Takes a connection. Its handshake, which is expensive, begins when the client's hello has come. */
   accept(socket: Socket): void {
-    this.#count(socket);
+    this.#queue.accepted();
+    this.#count(socket, this.#silent);
     socket.on("error", () => socket.destroy());
     const onTimeout = (): void => {
       this.#onLimit?.("tls-handshake-timeout", socket.remoteAddress ?? "");
       socket.destroy();
     };
-    receiveHello(socket, { timeoutMs: this.#handshakeTimeoutMs, onTimeout }, ([firstByte]) => {
-      if (this.#silent.delete(nameOf(socket))) this.#heard.set(nameOf(socket), socket);
-      if (this.#onPlain === undefined || firstByte === handshakeRecord) this.#begin(socket);
-      else {
-        this.#forget(nameOf(socket));
-        this.#onPlain(socket);
-      }
+    receiveHello(socket, { timeoutMs: this.#handshakeTimeoutMs, onTimeout }, (firstByte, stopReading) => {
+      this.#forget(nameOf(socket));
+      const isHandshake = firstByte === handshakeRecord;
+      if (isHandshake && (acceptPriority.isInBurst || !this.#queue.isEmpty)) return this.#enqueue(socket, stopReading);
+      stopReading();
+      if (isHandshake || this.#onPlain === undefined) this.#begin(socket);
+      else this.#onPlain(socket);
+    });
+  }
+
+  #enqueue(socket: Socket, stopReading: () => void): void {
+    this.#queued.add(socket);
+    const leave = this.#queue.add(socket.remoteAddress ?? "", () => {
+      this.#queued.delete(socket);
+      if (socket.destroyed) return;
+      // A handshake needs short iterations as much as an accept does.
+      acceptPriority.accepted();
+      stopReading();
+      this.#begin(socket);
+    });
+    socket.on("close", () => {
+      this.#queued.delete(socket);
+      leave();
     });
   }
 
   #begin(socket: Socket): void {
+    this.#count(socket, this.#heard);
     try {
       const options = this.#source();
       if (options !== this.#current) this.#server.setSecureContext(options);
@@ -135,10 +167,10 @@ export class TlsAcceptor {
 
   /** Ends the handshakes that are under way. */
   close(): void {
-    for (const socket of [...this.#silent.values(), ...this.#heard.values()]) socket.destroy();
+    for (const socket of [...this.#silent.values(), ...this.#queued, ...this.#heard.values()]) socket.destroy();
   }
 
-  #count(socket: Socket): void {
+  #count(socket: Socket, stage: Map<string, Socket>): void {
     if (socket.remotePort === undefined) return;
     const client = nameOf(socket);
     if (this.#silent.size + this.#heard.size >= this.#handshakesMax) {
@@ -147,10 +179,10 @@ export class TlsAcceptor {
       this.#onLimit?.("tls-handshakes", oldest?.[1].remoteAddress ?? "");
       oldest?.[1].destroy();
     }
-    this.#silent.set(client, socket);
+    stage.set(client, socket);
     socket.on("close", () => {
       // The same port may be another connection's by now.
-      if (this.#silent.get(client) === socket || this.#heard.get(client) === socket) this.#forget(client);
+      if (stage.get(client) === socket) stage.delete(client);
     });
   }
 
@@ -179,16 +211,15 @@ function alpnOptions(offered: NonNullable<TlsAcceptorOptions["protocols"]>): Tls
 }
 
 /**
- * Waits for the first record, which is usually the whole ClientHello, or for bytes that are not a handshake. `heard`
- * sees the bytes, which stay in the socket. The timeout covers the whole wait and is not extended by partial input.
+ * Waits for the first record, which is usually the whole ClientHello, or for bytes that are not a handshake. The timeout
+ * covers the whole wait and is not extended by partial input.
  *
- * A client may have given up while its connection waited to be accepted: gRPC's Go client also dials another server after
- * 250 ms, and keeps the faster one. In a burst, the end of the input is therefore looked for before the expensive handshake.
+ * The socket is read on until `stopReading`, which puts the bytes back, so that it closes when its client gives up.
  */
 function receiveHello(
   socket: Socket,
   { timeoutMs, onTimeout }: { readonly timeoutMs: number; readonly onTimeout: () => void },
-  heard: (received: Buffer) => void,
+  heard: (firstByte: number | undefined, stopReading: () => void) => void,
 ): void {
   let received: Buffer = Buffer.alloc(0);
   let isOver = false;
@@ -200,13 +231,13 @@ function receiveHello(
     socket.off("readable", onReadable);
     socket.off("close", stop);
   };
-  const handOver = (): void => {
-    if (isOver || socket.destroyed) return;
+  const stopReading = (): void => {
     stop();
     socket.unshift(received);
-    heard(received);
   };
   const onReadable = (): void => {
+    // A client that goes on sending before its handshake has begun is left to TCP's flow control.
+    if (isOver && received.length > helloBytesMax) return;
     const chunk = socket.read() as Buffer | null;
     // A `readable` event without data means that the client has closed its side.
     if (chunk === null) {
@@ -214,11 +245,9 @@ function receiveHello(
       return;
     }
     received = received.length === 0 ? chunk : Buffer.concat([received, chunk]);
-    const isHandshake = received[0] === handshakeRecord;
-    if (isHandshake && !holdsRecord(received)) return;
-    // Node reads the end of the input in the iteration after the last bytes.
-    if (isHandshake && acceptPriority.isInBurst) setImmediate(() => setImmediate(handOver));
-    else handOver();
+    if (isOver || (received[0] === handshakeRecord && !holdsRecord(received))) return;
+    isOver = true;
+    heard(received[0], stopReading);
   };
   socket.on("readable", onReadable);
   socket.on("close", stop);
