@@ -27,6 +27,7 @@ export type ClientLimit =
   | "idle-connections"
   | "learners"
   | "lease-ttl"
+  | "overload"
   | "peer-connections"
   | "peer-request-size"
   | "peer-snapshot-space"

@@ -4,10 +4,11 @@
  */
 
 import { encodeBase64, encodeUtf8 } from "@etcd-ts/api";
-import type { Bcrypt } from "../env.js";
+import type { Bcrypt, Clock } from "../env.js";
 import type { Refusal } from "../refusal.js";
 import { FairQueue } from "../scheduler/fair-queue.js";
 import { quantumMs } from "../scheduler/limits.js";
+import type { Overload, TimedCall } from "../scheduler/overload.js";
 
 /** Source: golang.org/x/crypto/bcrypt, whose text etcd passes on. */
 const passwordTooLong: Refusal = { code: 2, message: "bcrypt: password length exceeds 72 bytes" };
@@ -21,7 +22,14 @@ export function comparedPart(password: string): string {
   return [...password.slice(0, 2 * passwordBytesMax)].slice(0, passwordBytesMax).join("");
 }
 
+/** Applies the overload rule to sign-ins. */
+export interface SignInOverload {
+  readonly clock: Pick<Clock, "now">;
+  readonly rule: Overload;
+}
+
 export class Passwords {
+  readonly #overload: SignInOverload | undefined;
   readonly #bcrypt: Bcrypt;
   readonly #cost: number;
   /** What starts the jobs that wait. Each user name is a flow. */
@@ -31,7 +39,13 @@ export class Passwords {
   #nobodysHash: Uint8Array | undefined;
 
   /** `cost` is the value of `--bcrypt-cost`. */
-  constructor(bcrypt: Bcrypt, cost: number, waiting: FairQueue<() => void> = new FairQueue("passwords")) {
+  constructor(
+    bcrypt: Bcrypt,
+    cost: number,
+    waiting: FairQueue<() => void> = new FairQueue("passwords"),
+    overload?: SignInOverload,
+  ) {
+    this.#overload = overload;
     this.#waiting = waiting;
     this.#bcrypt = bcrypt;
     this.#cost = cost;
@@ -55,14 +69,26 @@ export class Passwords {
     name: string,
     password: string,
     hash?: Uint8Array,
-    request?: { readonly ended: boolean },
+    request?: TimedCall | Pick<TimedCall, "ended">,
   ): Promise<{ readonly matches: boolean } | Refused> {
     const isHash = hash !== undefined && hash.length > 0;
+    const queuedMs = this.#overload?.clock.now() ?? 0;
     return this.#queued(name, async () => {
-      if (request?.ended === true) return abandoned;
+      if (request !== undefined && !this.#begins(request, queuedMs)) return abandoned;
+      const hasWaited = this.#waiting.depth > 0;
       const matches = await this.#bcrypt.verify(encodeUtf8(password), isHash ? hash : await this.#hashOfNobody());
+      if (this.#overload !== undefined) {
+        const { clock, rule } = this.#overload;
+        if (hasWaited && request?.ended === true && "arrivedMs" in request) rule.missed(request, clock.now());
+        rule.served(clock.now());
+      }
       return { matches: isHash && matches };
     });
+  }
+
+  #begins(request: TimedCall | Pick<TimedCall, "ended">, queuedMs: number): boolean {
+    if (this.#overload === undefined || !("arrivedMs" in request)) return !request.ended;
+    return this.#overload.rule.begins(request, queuedMs, this.#overload.clock.now(), this.#waiting.depth);
   }
 
   async #hashOfNobody(): Promise<Uint8Array> {

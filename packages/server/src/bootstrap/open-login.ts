@@ -12,6 +12,7 @@ import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import { FairQueue } from "../scheduler/fair-queue.js";
+import { Overload } from "../scheduler/overload.js";
 
 export interface OpenedLogin extends LoginMeans {
   /** Where apply puts the tokens that it assigns; undefined when it assigns none. */
@@ -20,7 +21,9 @@ export interface OpenedLogin extends LoginMeans {
 
 /** Throws `BootstrapError` when the flags or the keys that they name will not do. */
 export async function openLogin(env: Env, config: MemberConfig, queues?: QueueMetrics): Promise<OpenedLogin> {
-  const passwords = new Passwords(env.bcrypt, config.bcryptCost, new FairQueue("passwords", env.clock, queues));
+  const waiting = new FairQueue<() => void>("passwords", env.clock, queues);
+  const overload = { clock: env.clock, rule: new Overload("sign-ins", queues) };
+  const passwords = new Passwords(env.bcrypt, config.bcryptCost, waiting, overload);
   const means = { passwords, trustsCertificates: config.clientTls.clientCertAuth };
   const options = parseTokenOptions(config.authToken);
   switch (options.kind) {

@@ -15,15 +15,26 @@ import { longReads, quantumMs } from "../scheduler/limits.js";
 import type { WorkQueue } from "../scheduler/scheduler.js";
 import { isDamage } from "../storage/checksums/damage.js";
 
-const { runningMax, keepingMax, keepingShare, sliceUnits, contendedUnits } = longReads;
+const { runningMax, keepingMax, keepingShare, sliceUnits, contendedUnits, overloadedUnits } = longReads;
 
 /** The response budget, as one request sees it. */
 export interface ReadBudget {
   isAvailable(): boolean;
+  /** It is absent for a read that the overload rule does not cover. */
+  readonly timing?: ReadTiming | undefined;
   /** Calls `resume` when it is, unless the request has ended or is refused. */
   wait(resume: () => void): void;
   /** Ends the request, in place of `done`: its response alone needs more memory than there is. */
   refuseSize?(bytesMax: number): void;
+}
+
+/** See scheduler/overload.ts and send-wait.ts. */
+export interface ReadTiming {
+  isOverloaded(): boolean;
+  hasSendBacklog(): boolean;
+  afterSendBacklog(resume: () => void): void;
+  /** Asked when the read leaves the queue, in which so many others wait. With false, the request has ended. */
+  mayBegin(waiting: number): boolean;
 }
 
 export function responseTooLarge(bytesMax: number): LimitStatus {
@@ -80,7 +91,7 @@ export class LongReads {
     let isOver = false;
     // The gets of the flow must not wait behind the many rows of its ranges.
     const fetches = new Fetches({ flow: `ranges of ${flow}`, hasEnded: () => isOver });
-    const first = stepOf(read, this.#waiting.depthOf(flow) === 0 ? sliceUnits : contendedUnits, fetches);
+    const first = stepOf(read, this.#firstUnits(flow, budget?.timing), fetches);
     if (first !== undefined || this.#waiting.rejects(flow)) {
       isOver = true;
       if (first === undefined) read.cancel();
@@ -118,13 +129,26 @@ export class LongReads {
       usedUp.wait(enqueue);
       this.#end(flow, read);
     };
-    const enqueue = (): void =>
-      this.#enqueue(read, flow, keptBytes, () => (isOver ? this.#release(flow) : this.#slices.defer(begin, flow)));
-    enqueue();
-    return () => {
+    const giveUp = (): void => {
       if (!isOver) read.cancel();
       isOver = true;
     };
+    const enqueue = (): void =>
+      this.#enqueue(read, flow, keptBytes, () => {
+        const timing = budget?.timing;
+        if (timing?.mayBegin(this.#waiting.depth) === false) giveUp();
+        if (isOver) this.#release(flow);
+        else if (timing === undefined) this.#slices.defer(begin, flow);
+        else timing.afterSendBacklog(() => this.#slices.defer(begin, flow));
+      });
+    enqueue();
+    return giveUp;
+  }
+
+  #firstUnits(flow: Flow, timing: ReadTiming | undefined): number {
+    if (timing?.hasSendBacklog() === true) return overloadedUnits;
+    if (this.#waiting.depthOf(flow) === 0) return sliceUnits;
+    return timing?.isOverloaded() === true ? overloadedUnits : contendedUnits;
   }
 
   #enqueue(read: SlicedRead<unknown>, flow: Flow, requestBytes: number, begin: () => void): void {

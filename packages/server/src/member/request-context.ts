@@ -4,15 +4,20 @@ import type { Sender } from "@etcd-ts/store";
 import type { Attempt } from "../consensus/proposals.js";
 import type { Refusal } from "../refusal.js";
 import type { Flow } from "../scheduler/fair-queue.js";
+import type { SendingCall } from "./send-wait.js";
 
 /** The caller, as admission identified it. A write carries it in its entry, so that all members judge it alike. */
 export type Caller = Sender;
 
 export interface RequestContext {
   /** Tells the log where the request comes from. It is absent for a request that is not a call. */
-  readonly call?: { readonly path: string; readonly peer: { readonly address: string } };
+  readonly call?: { readonly path: string; readonly peer: { readonly address: string } } & SendingCall;
   /** The monotonic time at which the request arrived. */
   readonly arrivedMs: number;
+  /** @internal See `TimedCall`. */
+  readonly timeoutMs?: number | undefined;
+  /** @internal */
+  readonly startedMs?: number | undefined;
   /** The current caller: a token's user may change while a call waits. Undefined if its token is not valid. */
   readonly caller: Caller | undefined;
   /** The flow that is charged for it; the member's own if absent. */
@@ -32,7 +37,8 @@ export interface RequestContext {
    * memory meanwhile.
    */
   waitForRoom(keptBytes: number, goOn: () => void): void;
-  refuse(refusal: Refusal): void;
+  /** See `TimedCall` for `notBeforeMs`. */
+  refuse(refusal: Refusal, notBeforeMs?: number): void;
   /** The response could not be built because of a bug. Nothing that is replicated depends on a response. */
   failed(error: unknown): void;
   /** Called once if the call ends before its response; the latest callback counts. */

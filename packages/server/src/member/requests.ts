@@ -21,11 +21,13 @@ import type { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import { FairQueue, memberFlow } from "../scheduler/fair-queue.js";
 import { keptBytesBudget } from "../scheduler/kept-bytes.js";
 import { getBlocksPerIteration, keptRequests, waitLimits } from "../scheduler/limits.js";
+import { Overload } from "../scheduler/overload.js";
 import type { Scheduler, WorkQueue } from "../scheduler/scheduler.js";
 import { runSlices, unitSlices } from "../scheduler/slices.js";
-import { LongReads, type ReadMemory, responseTooLarge } from "./long-reads.js";
+import { LongReads, type ReadMemory, type ReadTiming, responseTooLarge } from "./long-reads.js";
 import { type OutcomeOf, PendingWrite, refuseAboveQuota, type Write, type WritePorts } from "./pending-write.js";
 import type { Caller, RequestContext } from "./request-context.js";
+import { afterSendBacklog, hasSendBacklog } from "./send-wait.js";
 
 export type { Write };
 
@@ -85,6 +87,7 @@ const waitingSlabBytes = 16 << 10;
 export class Requests {
   readonly #ports: RequestPorts;
   readonly #longReads: LongReads;
+  readonly #ranges: Overload;
   /** Counts the reads that wait for their confirmation or for the disk. */
   readonly #waitingReads: ByteBudget;
   readonly #waitingWrites = new SlabAllocator(waitingSlabBytes);
@@ -97,6 +100,7 @@ export class Requests {
     this.#ports = ports;
     const { scheduler, clock, metrics } = ports;
     this.#waitingReads = keptBytesBudget(clock);
+    this.#ranges = new Overload("ranges", metrics);
     this.#longReads = new LongReads(
       scheduler.queues.bulk,
       new FairQueue("long-reads", clock, metrics, ports.queueBytesMax),
@@ -130,12 +134,19 @@ export class Requests {
     if (requester.caller === undefined) return requester.refuse("invalidAuthToken");
     // Every client's write passes here with its flow and its cost, before anything is queued or proposed.
     const flow = requester.flow ?? memberFlow;
+    if (write.checkedMs === undefined && writes.refusesEarly(flow, requester)) return;
     const pending = new PendingWrite(this.#ports, requester, write, done);
     const ticket = writes.admit(flow, pending.bytes, write.checkedMs ?? requester.arrivedMs);
     if (ticket !== undefined) return pending.propose(ticket);
     pending.request = this.#waitingWrites.allocate(write.bytes.length);
     pending.request.set(write.bytes);
     if (!writes.wait(flow, pending, write.bytes.length)) requester.refuse("requestTooManyRequests");
+  }
+
+  /** For a large write that is not decoded yet. Returns true if the member is overloaded, and will refuse it. */
+  refusesEarly(requester: RequestContext): boolean {
+    const { writes, scheduler } = this.#ports;
+    return writes.refusesEarly(requester.flow ?? memberFlow, requester, scheduler.queues.reads);
   }
 
   get msSinceSerializableRead(): number {
@@ -155,8 +166,12 @@ export class Requests {
 
   /** Works like `read`, but in slices. The read is cancelled when the requester is gone. */
   readLong<Result>(requester: RequestContext, read: LongRead<Result>, done: (result: Result) => void): void {
+    const start = (): void => this.#readInSlices(requester, read, done);
+    // A stream comes here for each of its parts, and its client decides how long that takes.
     const begin = (): void =>
-      this.withinShare(requester, read.keptBytes, () => this.#readInSlices(requester, read, done));
+      read.type === "RangeStream"
+        ? this.withinShare(requester, read.keptBytes, start)
+        : this.#inTime(this.#ranges, requester, read.keptBytes, start);
     if (!read.isSerializable) return this.confirm(requester, begin, read.type, read.keptBytes);
     this.#serializableAtMs = this.#ports.clock.now();
     begin();
@@ -167,12 +182,28 @@ export class Requests {
     this.#schedule(this.#ports.scheduler.queues.reads, requester, keptBytes, begin);
   }
 
-  #schedule(queue: WorkQueue, requester: RequestContext, keptBytes: number, begin: () => void): void {
+  /** As `withinShare`, under the overload rule. */
+  #inTime(overload: Overload, requester: RequestContext, keptBytes: number, begin: () => void): void {
+    const { clock, scheduler } = this.#ports;
+    const { reads } = scheduler.queues;
+    const queuedMs = clock.now();
+    this.#schedule(reads, requester, keptBytes, begin, () =>
+      overload.begins(requester, queuedMs, clock.now(), reads.depth()),
+    );
+  }
+
+  #schedule(
+    queue: WorkQueue,
+    requester: RequestContext,
+    keptBytes: number,
+    begin: () => void,
+    mayBegin?: () => boolean,
+  ): void {
     const { flow = memberFlow } = requester;
     if (queue.rejects(flow)) return requester.refuse("requestTooManyRequests");
     const work = (): void => {
       try {
-        if (!requester.ended) begin();
+        if (mayBegin?.() ?? !requester.ended) begin();
       } catch (error) {
         requester.failed(error);
       }
@@ -217,7 +248,7 @@ export class Requests {
         requester.failed(error);
       }
     };
-    this.withinShare(requester, keptBytes, () => {
+    this.#inTime(this.#ports.writes.overload, requester, keptBytes, () => {
       let isChecked = false;
       const checked: typeof finish = (result) => {
         isChecked = true;
@@ -399,6 +430,7 @@ export class Requests {
     const asked = requester.caller?.authRevision ?? 0;
     const beganMs = clock.now();
     const budget = {
+      timing: read.type === "RangeStream" ? undefined : this.#timingOf(requester, beganMs),
       isAvailable: () => requester.hasRoom,
       wait: (resume: () => void) => requester.waitForRoom(read.keptBytes, resume),
       refuseSize: (bytesMax: number) => {
@@ -427,11 +459,23 @@ export class Requests {
     requester.onCancel(this.#longReads.run(read.start(), finish, budget, requester.flow, read.keptBytes));
   }
 
+  #timingOf(requester: RequestContext, queuedMs: number): ReadTiming {
+    const { clock } = this.#ports;
+    const { call = {} } = requester;
+    return {
+      isOverloaded: () => this.#ranges.missedMsAt(queuedMs) > 0,
+      hasSendBacklog: () => hasSendBacklog(call),
+      afterSendBacklog: (resume) => afterSendBacklog(clock, call, resume),
+      mayBegin: (waiting) => this.#ranges.begins(requester, queuedMs, clock.now(), waiting),
+    };
+  }
+
   #longReadEnded(requester: RequestContext, read: LongRead<unknown>, beganMs: number, success: boolean): void {
     const { times, slow } = this.#ports;
     const { type } = read;
     const { arrivedMs } = requester;
     const ms = times.ended(type, success, arrivedMs, beganMs);
+    if (success) this.#ranges.served(arrivedMs + ms);
     // A stream takes as long as its client does.
     if (ms <= slow.msMax || type === "RangeStream") return;
     const operation = type === "Range" ? "range" : "transaction";

@@ -110,7 +110,6 @@ export class WriteSpace {
     const write: WaitingWrite = {
       bytes,
       arrivedMs: clock.now(),
-      isAbandoned: () => false,
       refuse: () => void this.#waitingMessages--,
       propose: (ticket) => {
         this.#forwardedBytes += bytes;

@@ -21,6 +21,7 @@ export const limitMessages: Readonly<Record<ClientLimit, string>> = {
   "ineffective-frames": "closed a connection: its client sends too many HTTP/2 frames without effect",
   learners: "refused to add a learner: the cluster has reached --max-learners",
   "lease-ttl": "refused a lease: its TTL is too large",
+  overload: "refused a request: the member is overloaded, and could not begin it within a third of its deadline",
   "partial-messages": "refused a request: incomplete messages hold too much memory",
   "peer-connections": "refused a connection to a peer port: it has too many",
   "peer-request-size": "refused a request to a peer port: its body is too large",

@@ -85,6 +85,17 @@ export class Context implements RequestContext {
     return this.call.arrivedMs;
   }
 
+  /** @internal */
+  get timeoutMs(): number | undefined {
+    return this.call.timeoutMs;
+  }
+
+  /** @internal */
+  get startedMs(): number | undefined {
+    const { deadlineMs, timeoutMs } = this.call;
+    return deadlineMs === undefined || timeoutMs === undefined ? undefined : deadlineMs - timeoutMs;
+  }
+
   get ended(): boolean {
     return this.call.ended;
   }
@@ -118,11 +129,12 @@ export class Context implements RequestContext {
     this.#member.room?.waitForRoom(this.call, keptBytes, { goOn: guarded, refuse });
   }
 
-  refuse(refusal: Refusal): void {
+  refuse(refusal: Refusal, notBeforeMs?: number): void {
     const status = statusOf(refusal);
     const limit = limitOf(refusal);
     if (limit !== undefined) this.#member.room?.reportRefusal?.(this.call, limit, status.message);
-    this.call.end(status);
+    if (notBeforeMs === undefined || this.call.endLater === undefined) this.call.end(status);
+    else this.call.endLater(status, notBeforeMs);
   }
 
   failed(error: unknown): void {

@@ -14,7 +14,7 @@ export interface KvMember {
     "counts" | "currentRevision" | "fetch" | "get" | "pieces" | "range" | "startRange" | "startRead"
   >;
   readonly headers: Pick<MemberHeaders, "parts">;
-  readonly requests: Pick<Requests, "write" | "read" | "readLong" | "confirm" | "checkInSlices">;
+  readonly requests: Pick<Requests, "write" | "read" | "readLong" | "confirm" | "checkInSlices" | "refusesEarly">;
   readonly backend: Pick<BufferedBackend, "flush">;
   readonly onTxnRan?: ((call: ServerCall, succeeded: boolean) => void) | undefined;
 }

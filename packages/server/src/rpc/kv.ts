@@ -116,8 +116,10 @@ function put(member: KvMember, context: Context, bytes: Uint8Array): void {
 }
 
 function txn(member: KvMember, context: Context, bytes: Uint8Array, options: KvServiceOptions): void {
-  if (bytes.length > smallTxnBytesMax)
+  if (bytes.length > smallTxnBytesMax) {
+    if (member.requests.refusesEarly(context)) return;
     return largeTxn(member, context, context.call.keep?.(bytes) ?? bytes.slice(), options);
+  }
   let decoded: LoggableRequest<TxnRequest>;
   try {
     decoded = decodeForLog(kv.txn.request, bytes);

@@ -71,6 +71,11 @@ export class FairQueue<Item> {
     return this.#depth === 0 ? 0 : (this.#flows.get(flow)?.waiting.length ?? 0);
   }
 
+  /** About how many items would leave before a further one of a flow that has `depth` waiting. */
+  aheadOf(depth: number): number {
+    return depth * Math.max(1, this.#flows.size);
+  }
+
   /** Whether a new request of the flow must be refused, which is then counted. `push` itself refuses nothing. */
   rejects(flow: Flow): boolean {
     if (this.#depth === 0) return false;

@@ -107,6 +107,20 @@ export const keptRequests = { bytesMax: 536_870_912, smallBytesMax: 1024 } as co
 /** A full queue still takes requests of flows that hold less than `flowShare` of it, up to `overflow` times its limit. */
 export const fullQueue = { flowShare: 0.01, overflow: 1.25 } as const;
 
+/** See overload.ts. The shares are of a call's deadline. */
+export const overload = {
+  /** A call must begin within this share. The rest is for serving it, and for time that it has spent unseen in sockets. */
+  waitShare: 0.33,
+  /** A queue, or the log, is blamed for a failed call that has spent this share in it. The write window then aims at it. */
+  blamedShare: 0.25,
+  /** A call has failed in a stall, and not in an overload, if no call was served for this share. */
+  stalledShare: 0.5,
+  /** A caller that has gone after this share has missed its deadline, since a client's timer begins before the member's. */
+  sameDeadline: 0.9,
+  /** It bounds the memory of the refusals that wait to be sent. */
+  refusalDelayMsMax: 2000,
+} as const;
+
 /** Writes in flight: proposed and not yet applied. Sizes are costs, of which `bytesPerMs` take about a millisecond. */
 export const writes = {
   bytesPerMs: 100_000,
@@ -129,6 +143,8 @@ export const writes = {
   largeBytes: 100_000,
   /** The window counts as shared for this long after writes of two flows were seen. */
   sharedForMs: 3000,
+  /** In an overload, the window may shrink to so many small writes. */
+  overloadedCountMin: 32,
   /** Room beside the window for flows that have nothing waiting. */
   expressBytesMax: 32_768,
   /** No write is proposed while more committed entries than this are not applied; see `waitLimits`. */
@@ -147,4 +163,8 @@ export const longReads = {
   sliceUnits: 1000,
   /** The same for the first slice while other reads of the flow wait. Enough for a page of keys. */
   contendedUnits: 128,
+  /** The same in an overload, when most of them will be refused, and behind unsent responses. Enough for a few keys. */
+  overloadedUnits: 16,
+  /** With more than this unsent on its connection, a read waits before it goes on; see member/send-wait.ts. */
+  unsentBytesMax: 262_144,
 } as const;

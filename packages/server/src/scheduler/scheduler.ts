@@ -15,6 +15,8 @@ import { sliceMs, type WorkLimits, type WorkQueueName, workQueues } from "./limi
 /** Work should take about a millisecond at most. If it throws, the member fails. */
 export interface WorkQueue {
   readonly isFull: boolean;
+  /** The waiting work of one flow, or of all. */
+  depth(flow?: Flow): number;
   /** Whether a new request of the flow must be refused. Work that has begun is never refused. */
   rejects(flow: Flow): boolean;
   /** Does the work at once if the budget allows, and else queues it; it keeps `keptBytes` in memory meanwhile. */
@@ -93,6 +95,7 @@ export class Scheduler {
       get isFull() {
         return waiting.isFull;
       },
+      depth: (flow) => (flow === undefined ? waiting.depth : waiting.depthOf(flow)),
       rejects: (flow) => waiting.rejects(flow),
       run: (work, keptBytes = 0, flow = memberFlow) => {
         // What other work begins is a part of that.

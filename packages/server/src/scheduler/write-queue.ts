@@ -10,7 +10,10 @@ import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import { deadlineExceeded, type Refusal } from "../refusal.js";
 import { FairQueue, type Flow } from "./fair-queue.js";
-import { writes } from "./limits.js";
+import { overload, writes } from "./limits.js";
+import { Overload, type TimedCall } from "./overload.js";
+import { schedulerOf } from "./scheduler.js";
+import { Throughput } from "./throughput.js";
 import { WriteWindow } from "./write-window.js";
 
 /** A write's place in the window, to be given to `finished`. */
@@ -30,7 +33,8 @@ export interface WaitingWrite {
   readonly arrivedMs: number;
   /** Whether its timeout begins again when an election ends. */
   readonly awaitsElection?: boolean;
-  isAbandoned(): boolean;
+  /** The client's call, if the write has one. */
+  readonly call?: TimedCall;
   /** Must lead to one call of `finished`, and must not throw. */
   propose(ticket: WriteTicket): void;
   /** No write was applied for a whole timeout, or the member has stopped. This one has had no effect. */
@@ -41,11 +45,13 @@ export interface WaitingWrite {
 const backlog = { latencyMs: 100, bytes: 4 << 20 } as const;
 
 export class WriteQueue {
+  readonly overload: Overload;
+  readonly #throughput = new Throughput();
   readonly #clock: Pick<Clock, "now">;
   readonly #waiting: FairQueue<WaitingWrite>;
   /** Holds back all writes, whatever room the window has. */
   #mustWait: () => boolean;
-  readonly #window = new WriteWindow();
+  readonly #window: WriteWindow;
   #inFlightBytes = 0;
   #expressBytes = 0;
   /** The flow that wrote last, and when. */
@@ -62,6 +68,8 @@ export class WriteQueue {
     metrics?: QueueMetrics,
     bytesMax?: number,
   ) {
+    this.overload = new Overload("writes", metrics);
+    this.#window = new WriteWindow(schedulerOf(clock)?.budget.capMs);
     this.#clock = clock;
     this.#mustWait = mustWait;
     this.#waiting = new FairQueue("writes", clock, metrics, bytesMax);
@@ -74,7 +82,7 @@ export class WriteQueue {
 
   /** Whether the window may be limiting. */
   get isLoaded(): boolean {
-    return this.#inFlightBytes >= writes.windowBytesMin;
+    return this.#inFlightBytes >= writes.windowBytesMin || this.#waiting.depth > 0;
   }
 
   /** Whether a write that arrives now may wait for long. A full window alone is normal at a high rate. */
@@ -82,6 +90,17 @@ export class WriteQueue {
     if (!this.isLoaded) return false;
     const waitingBytes = this.#waiting.bytes + this.#waiting.depth * writes.entryBytes;
     return this.#latencyMs >= backlog.latencyMs || this.#inFlightBytes + waitingBytes >= backlog.bytes;
+  }
+
+  /**
+   * In an overload, refuses a write that would wait too long, so that it is neither decoded nor kept. Returns true then.
+   * `earlier` counts the work in a queue that it must pass first.
+   */
+  refusesEarly(flow: Flow, call: TimedCall, earlier?: { depth(flow?: Flow): number }): boolean {
+    if (this.overload.missedMsAt(call.arrivedMs) === 0) return false;
+    const ahead = this.#waiting.aheadOf(this.#waiting.depthOf(flow) + (earlier?.depth(flow) ?? 0));
+    const waitMs = this.#throughput.msFor(Math.min(ahead, this.#waiting.depth + (earlier?.depth() ?? 0)));
+    return ahead > 0 && this.overload.refuses(call, call.arrivedMs, waitMs);
   }
 
   /** A ticket if the write may be proposed at once; otherwise it has to `wait`. */
@@ -114,11 +133,25 @@ export class WriteQueue {
     if (appliedAtMs !== undefined) {
       this.#appliedAtMs = appliedAtMs;
       this.#latencyMs = appliedAtMs - ticket.arrivedMs;
+      this.overload.served(appliedAtMs);
+      this.#throughput.served();
+      this.#window.applyTook(ticket.bytes, applyMs);
       if (!ticket.isExpress) this.#window.applied(ticket, appliedAtMs, this.#inFlightBytes);
     }
     if (this.#waiting.depth === 0) return;
     this.#waiting.charge(ticket.flow, applyMs);
     this.drain();
+  }
+
+  /** A write was applied after its caller had gone. Call this before `finished`. */
+  wasted({ proposedMs }: WriteTicket, call: TimedCall, appliedAtMs: number): void {
+    // Without a backlog it is the disks or the links that are slow, and fewer writes would be no faster.
+    if (this.#inFlightBytes < writes.expressBytesMax && this.#waiting.depth === 0) return;
+    const hasQueued = proposedMs - call.arrivedMs >= (appliedAtMs - call.arrivedMs) * overload.blamedShare;
+    // Slow syncs show as pauses too, but as shorter ones than a stall.
+    if (hasQueued || this.overload.pausedShare(call, appliedAtMs) < overload.blamedShare) {
+      this.overload.missed(call, appliedAtMs);
+    }
   }
 
   /** An entry of another member was applied: its clients are flows too. `member` tells those members apart. */
@@ -135,6 +168,7 @@ export class WriteQueue {
       ({ item }) => this.#timeoutFrom(item) <= dueMs && (leaderlessAtMs <= dueMs || item.awaitsElection !== true),
     );
     for (const { item } of expired) item.refuse(deadlineExceeded);
+    this.#throughput.tick(nowMs);
     this.drain();
   }
 
@@ -156,7 +190,7 @@ export class WriteQueue {
 
   /** The last write may overshoot the window, so one of any size passes. */
   #hasRoom(nowMs: number): boolean {
-    return this.#inFlightBytes < this.#window.bytesAt(nowMs);
+    return this.#inFlightBytes < this.#window.bytesAt(nowMs, this.overload.missedMsAt(nowMs));
   }
 
   /** Proposes the waiting writes that have room. */
@@ -169,7 +203,8 @@ export class WriteQueue {
       const next = this.#waiting.shift(undefined, proposedMs);
       if (next === undefined) break;
       const { flow, item } = next;
-      if (item.isAbandoned()) continue;
+      const { call } = item;
+      if (call !== undefined && !this.overload.begins(call, next.sinceMs, proposedMs, this.#waiting.depth)) continue;
       const { bytes, arrivedMs } = item;
       this.#saw(flow, proposedMs);
       this.#window.shares.add(flow, bytes, proposedMs);

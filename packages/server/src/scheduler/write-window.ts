@@ -6,11 +6,14 @@
  * has a much higher minimum otherwise.
  */
 
-import { writes } from "./limits.js";
+import { overload, writes } from "./limits.js";
 import { WriteShares } from "./write-shares.js";
 
 const { windowBytesMin, windowBytesMax, latencyFactor, targetMsMin, largeTargetMsMin, largeBytes, sharedForMs } =
   writes;
+
+/** The speed of apply is averaged over about so many windows. */
+const appliedWindows = 4;
 
 interface AppliedWrite {
   readonly bytes: number;
@@ -27,9 +30,38 @@ export class WriteWindow {
   #unloadedMs = 1;
   #adjustedAtMs = Number.NEGATIVE_INFINITY;
 
-  bytesAt(nowMs: number): number {
+  readonly #applyMsMax: number;
+  /** The writes that were applied lately, and how long that took. A new member starts as if they had taken no time. */
+  readonly #recent: { bytes: number; ms: number } = { bytes: windowBytesMin, ms: 0 };
+  /** What takes `#applyMsMax` to apply. */
+  #appliableBytes: number = windowBytesMax;
+  /** See `Overload.missedMsAt`. */
+  #missedMs = 0;
+
+  constructor(heartbeatMs = 100) {
+    this.#applyMsMax = heartbeatMs / 2;
+  }
+
+  bytesAt(nowMs: number, missedMs: number): number {
+    this.#missedMs = missedMs;
+    return Math.min(this.#appliableBytes, this.#fairBytesAt(nowMs));
+  }
+
+  #fairBytesAt(nowMs: number): number {
+    if (this.#missedMs > 0) return this.#sharedBytes;
     if (nowMs >= this.#sharedUntilMs) return windowBytesMax;
     return this.shares.hasGreedyFlow ? this.#sharedBytes : Math.max(this.#sharedBytes, writes.evenWindowBytesMin);
+  }
+
+  applyTook(bytes: number, ms: number): void {
+    const recent = this.#recent;
+    recent.bytes += bytes;
+    // One mass delete must not make all writes look slow for long.
+    recent.ms += Math.min(ms, 2 * this.#applyMsMax);
+    this.#appliableBytes = Math.max((recent.bytes * this.#applyMsMax) / recent.ms, writes.expressBytesMax);
+    if (recent.ms < appliedWindows * this.#applyMsMax && recent.bytes < appliedWindows * windowBytesMax) return;
+    recent.bytes /= 2;
+    recent.ms /= 2;
   }
 
   /** Another flow has written at that time. */
@@ -48,7 +80,7 @@ export class WriteWindow {
     // An election or a stalled disk must not count as typical.
     if (isUnloaded) this.#unloadedMs += (Math.min(latencyMs, 2 * this.#unloadedMs) - this.#unloadedMs) / 8;
     const leastMs = targetMsMin + (largeTargetMsMin - targetMsMin) * Math.min(1, write.bytes / largeBytes);
-    const targetMs = Math.max(leastMs, latencyFactor * this.#unloadedMs);
+    const targetMs = Math.max(leastMs, latencyFactor * this.#unloadedMs, this.#missedMs * overload.blamedShare);
     const bytes = this.#sharedBytes;
     // A write that met a mostly empty window says nothing about a full one.
     if (inFlightBytes < bytes / 2 && latencyMs <= targetMs) {
@@ -57,6 +89,12 @@ export class WriteWindow {
     }
     this.#adjustedAtMs = nowMs;
     const fitting = Math.min((inFlightBytes * targetMs) / latencyMs, 2 * bytes);
-    this.#sharedBytes = Math.min(Math.max(bytes + (fitting - bytes) / 4, windowBytesMin), windowBytesMax);
+    const leastBytes = Math.min(
+      windowBytesMin,
+      this.#missedMs > 0 ? writes.overloadedCountMin * write.bytes : Infinity,
+    );
+    // In an overload a round trip takes long, so there is no time for small steps.
+    const step = this.#missedMs > 0 ? 1 / 2 : 1 / 4;
+    this.#sharedBytes = Math.min(Math.max(bytes + (fitting - bytes) * step, leastBytes), windowBytesMax);
   }
 }

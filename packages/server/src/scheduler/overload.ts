@@ -1,0 +1,121 @@
+/**
+ * The overload rule for one kind of call. A queue that gets more calls than it can serve begins each of them too late: the work
+ * is done, and the caller has gone. So once a call has waited out its deadline, calls with no more time than that must begin
+ * within a third of theirs, or are refused. docs/internals/scheduling.md has the reasons.
+ *
+ * Nothing is refused before a call has failed, and a call without a deadline is never refused.
+ */
+
+import { errorSpecs } from "@etcd-ts/api";
+import type { Cell } from "../metrics/labelled.js";
+import type { OverloadKind, QueueMetrics } from "../metrics/queue-metrics.js";
+import type { LimitStatus, Refusal } from "../refusal.js";
+import { overload } from "./limits.js";
+import { Pauses } from "./pauses.js";
+
+/** What the rule needs of a call. */
+export interface TimedCall {
+  /** Undefined for a call without a deadline. */
+  readonly timeoutMs?: number | undefined;
+  /** When that time began. It defaults to `arrivedMs`, which is later if the request was long in coming. */
+  readonly startedMs?: number | undefined;
+  readonly arrivedMs: number;
+  readonly ended: boolean;
+  /** The call ends at once. Its client hears of that at `notBeforeMs`, if the transport can wait. */
+  refuse(refusal: Refusal, notBeforeMs?: number): void;
+}
+
+/** To the client it is etcd's usual error. */
+const overloaded: LimitStatus = {
+  code: errorSpecs.requestTooManyRequests.code,
+  message: errorSpecs.requestTooManyRequests.message,
+  limit: "overload",
+};
+
+export class Overload {
+  readonly #kind: OverloadKind;
+  readonly #metrics: QueueMetrics | undefined;
+  readonly #refusals: Cell | undefined;
+  readonly #pauses = new Pauses();
+  /** The time after which calls have lately failed. It is 0 while there is no overload. */
+  #missedMs = 0;
+  /** When the overload ends, unless another call fails or `#surplus` is positive. */
+  #untilMs = 0;
+  /** The calls that were refused since `#untilMs` was set, less those that were served. */
+  #surplus = 0;
+
+  constructor(kind: OverloadKind, metrics?: QueueMetrics) {
+    this.#kind = kind;
+    this.#metrics = metrics;
+    this.#refusals = metrics?.overloadRefusals.with(kind);
+  }
+
+  /** The longest deadline that calls are missing, or 0 if there is no overload. */
+  missedMsAt(nowMs: number): number {
+    if (this.#missedMs === 0 || nowMs < this.#untilMs) return this.#missedMs;
+    // A served call takes a third of its time, and a refused one two thirds. So if no more were refused than served, the
+    // callers are so few that all could be served in time, and the rule must not keep itself in force.
+    if (this.#surplus > 0 && nowMs < this.#untilMs + this.#missedMs) this.#prolong(nowMs);
+    else this.#missedMs = 0;
+    return this.#missedMs;
+  }
+
+  /** Returns true if the call is refused, because it would begin too late after a further wait of `waitMs`. */
+  refuses(call: TimedCall, nowMs: number, waitMs: number): boolean {
+    const { timeoutMs } = call;
+    if (timeoutMs === undefined || timeoutMs * overload.sameDeadline > this.missedMsAt(nowMs)) return false;
+    const startedMs = startOf(call);
+    if (nowMs + waitMs <= startedMs + timeoutMs * overload.waitShare) return false;
+    // A client that retries at once would keep the member busy with refusals if they came at once.
+    const fullDelayMs = timeoutMs * (1 - overload.waitShare);
+    const dueMs = Math.min(startedMs + fullDelayMs, nowMs + overload.refusalDelayMsMax);
+    if (timeoutMs >= this.#missedMs * overload.waitShare) this.#surplus += (dueMs - startedMs) / fullDelayMs;
+    if (this.#refusals !== undefined) this.#refusals.value++;
+    this.#metrics?.overloadedAtMs.set(this.#kind, nowMs);
+    call.refuse(overloaded, dueMs);
+    return true;
+  }
+
+  /**
+   * To be called when a call leaves its queue. Returns false if it has ended, or is refused now. The last waiting call is
+   * never refused, because nothing could be served instead.
+   */
+  begins(call: TimedCall, queuedMs: number, nowMs: number, othersWaiting: number): boolean {
+    if (!call.ended) return othersWaiting === 0 || !this.refuses(call, nowMs, 0);
+    // A call that has lost its time elsewhere, as in an election, says nothing about this queue.
+    if (nowMs - queuedMs >= (nowMs - startOf(call)) * overload.blamedShare) this.missed(call, nowMs);
+    return false;
+  }
+
+  /** A call has been served. */
+  served(nowMs: number): void {
+    this.#surplus--;
+    this.#pauses.progressed(nowMs);
+  }
+
+  /** The caller has gone before the call was served. Call this before `served`. */
+  missed(call: TimedCall, nowMs: number): void {
+    // The backlog of a stall is served quickly, so refusals would only add to its failures.
+    if (this.pausedShare(call, nowMs) >= overload.stalledShare) return;
+    // A short deadline or an early cancellation says nothing about calls that wait for longer.
+    const missedMs = Math.min(nowMs - startOf(call), call.timeoutMs ?? Number.POSITIVE_INFINITY);
+    if (missedMs < this.missedMsAt(nowMs) * overload.sameDeadline) return;
+    this.#missedMs = Math.max(this.#missedMs, missedMs);
+    this.#prolong(nowMs);
+  }
+
+  /** The longest part of the call's life during which no call was served. */
+  pausedShare(call: TimedCall, nowMs: number): number {
+    const startedMs = startOf(call);
+    return nowMs <= startedMs ? 1 : this.#pauses.longestMs(startedMs, nowMs) / (nowMs - startedMs);
+  }
+
+  #prolong(nowMs: number): void {
+    this.#untilMs = nowMs + this.#missedMs;
+    this.#surplus = 0;
+  }
+}
+
+function startOf({ startedMs, arrivedMs }: TimedCall): number {
+  return startedMs ?? arrivedMs;
+}
