@@ -12,8 +12,8 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { MockS3, s3Environment } from "../../harness/backups/mock-s3.js";
 import { restoredStateOf, stateOf } from "../../harness/backups/state.js";
 import { runTool, Subject } from "../../harness/backups/subject.js";
-import { delay } from "../../harness/cluster/cluster.js";
-import { memberEnvironment } from "../../harness/member.js";
+import { commands, delay } from "../../harness/cluster/cluster.js";
+import { Member, memberEnvironment } from "../../harness/member.js";
 
 Object.assign(process.env, s3Environment);
 Object.assign(memberEnvironment, s3Environment);
@@ -221,4 +221,23 @@ test("a download that stalls continues over another connection, or ends with its
   await delay(10);
   stop.abort(new Error("stopped"));
   await expect(rest).rejects.toThrow("stopped");
+});
+
+test("a user without a home directory can use S3", async () => {
+  const { s3 } = await openS3();
+  // Only root could start a process under a uid that has no entry in /etc/passwd.
+  const withoutHome = `
+    import { syncBuiltinESMExports } from "node:module";
+    import os from "node:os";
+    os.homedir = () => { throw new Error("uv_os_homedir returned ENOENT"); };
+    syncBuiltinESMExports();`;
+  const member = await Member.start({
+    name: "homeless",
+    command: [process.execPath, `--import=data:text/javascript,${encodeURIComponent(withoutHome)}`, commands.ours[1]!],
+    flags: [`--backup-url=${s3.url("prod")}`],
+    environment: { ...s3Environment, HOME: "", AWS_CONFIG_FILE: "", AWS_SHARED_CREDENTIALS_FILE: "" },
+  });
+  onTestFinished(() => member.close());
+  await expect.poll(() => !member.isRunning || s3.objects.size > 0).toBe(true);
+  expect(member.isRunning).toBe(true);
 });

@@ -2,6 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { STATUS_CODES } from "node:http";
+import { homedir } from "node:os";
 import type { Readable } from "node:stream";
 import { S3, type S3ServiceException } from "@aws-sdk/client-s3";
 import type { CancelSignal } from "@etcd-ts/client";
@@ -37,6 +38,8 @@ export class S3Store implements ObjectStore {
     this.#partBytes = Math.floor(Math.min(Math.max(partBytes, partBytesMin), partBytesMax));
     // The warning is about later versions of the SDK than the pinned one, and would break a member's JSON log.
     env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
+    // The SDK looks for its files in the home directory, even if variables give it everything, and throws without one.
+    if (!hasHomeDirectory()) env["HOME"] = "/nonexistent";
     const { endpointProvider } = new S3({}).config;
     let found: Promise<string> | undefined;
     const agents = proxyAgents(env, timeoutMs);
@@ -209,6 +212,16 @@ export class S3Store implements ObjectStore {
     const isPlain = kind === "Error" || kind === "BackupError";
     const reason = foreignResponseOf(cause) ?? (isPlain ? detail : `${kind}: ${detail}`);
     return new BackupError(`cannot ${verb} ${what}: ${reason}`, { cause });
+  }
+}
+
+/** A container may run under a uid that has neither `HOME` nor an entry in /etc/passwd. */
+function hasHomeDirectory(): boolean {
+  try {
+    homedir();
+    return true;
+  } catch {
+    return false;
   }
 }
 
