@@ -22,6 +22,12 @@ import { forwarding } from "./forward.js";
 import { memberRequests } from "./member-request.js";
 import { ClusterMonitor } from "./monitor.js";
 
+/** This command has neither `--host-whitelist` nor `--cors`. */
+const advice = {
+  host: "to allow other host names, give --listen-addr an address that is not a loopback address",
+  origin: "only the console's own page may call it; behind a proxy, let the proxy pass the Host header on",
+};
+
 export function consoleCommand(logger: Logger): Command<Invocation> {
   return {
     name: "console",
@@ -66,7 +72,8 @@ export function consoleCommand(logger: Logger): Command<Invocation> {
         ]),
       );
       const hosts = hostRule({ whitelist: [], listenUrls: [listenUrl], advertisedUrls: [] });
-      const http = guarding(withAccess(routes, { cors: [], hosts, refusesCommonName: () => false }), logger);
+      const access = { cors: [], hosts, refusesCommonName: () => false };
+      const http = guarding(withAccess(routes, access, { logger, advice }), logger);
       const server = new GrpcServer({ ...createClientLimits(logger).serverOptions, services: new Map(), http });
       // This reads the member list, so that the page's first report covers members that --endpoints does not name.
       await monitor.report(undefined);

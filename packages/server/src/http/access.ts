@@ -6,6 +6,7 @@
  */
 
 import type { HttpExchange, HttpHeaders } from "@etcd-ts/grpc";
+import type { LogFields, Logger } from "../env.js";
 import type { MemberHandler } from "./guarded-exchange.js";
 import { type HostRule, hostName } from "./hosts.js";
 import { plainError, respondWith } from "./response.js";
@@ -19,8 +20,31 @@ export interface AccessOptions {
   readonly refusesCommonName: () => boolean;
 }
 
+/** Where refusals are logged, and how the program's operator can allow a host name or the origin of a page. */
+export interface AccessLog {
+  readonly logger?: Pick<Logger, "log">;
+  readonly advice?: { readonly host: string; readonly origin: string };
+}
+
+const memberAdvice = {
+  host: "to allow it, list it in --host-whitelist, together with every other name and address that clients use",
+  origin:
+    "to allow it, list the origin in --cors; for the console behind a proxy, let the proxy pass the Host header on",
+};
+/** No host name is longer. */
+const loggedLengthMax = 300;
+
 /** Wraps the handlers of a client listener. */
-export function withAccess(handler: MemberHandler, { cors, hosts, refusesCommonName }: AccessOptions): MemberHandler {
+export function withAccess(
+  handler: MemberHandler,
+  { cors, hosts, refusesCommonName }: AccessOptions,
+  { logger, advice = memberAdvice }: AccessLog = {},
+): MemberHandler {
+  // A browser or a proxy often hides the response that explains a refusal.
+  const log = ({ peer, headers }: Pick<HttpExchange, "headers" | "peer">, text: string, fields: LogFields): void => {
+    const [host, origin] = [headers["host"], headers["origin"]].map((value) => value?.slice(0, loggedLengthMax));
+    logger?.log("warn", text, { host: host && hostName(host), origin, "remote-addr": peer.address, ...fields });
+  };
   const allowsAll = cors.includes("*");
   // A browser leaves the default port out of an origin, and writes its host in lower case.
   const webUrls = cors.filter((text) => /^https?:/.test(text) && URL.canParse(text));
@@ -29,14 +53,23 @@ export function withAccess(handler: MemberHandler, { cors, hosts, refusesCommonN
     // `OPTIONS *` only checks that the server is there.
     if (exchange.method === "OPTIONS" && exchange.target === "*") return exchange.respond(200, {}, "");
     const { host = "", origin = "" } = exchange.headers;
-    if (!exchange.peer.tls && !hosts(exchange)) return misdirected(hostName(host))(exchange);
+    if (!exchange.peer.tls && !hosts(exchange)) {
+      log(exchange, "rejecting HTTP request to prevent DNS rebinding attacks", { advice: advice.host });
+      return misdirected(hostName(host))(exchange);
+    }
     exchange.target = exchange.target.replace(/^\/v3beta\//, "/v3/");
     if (exchange.peer.commonName && pathOf(exchange).startsWith("/v3/") && refusesCommonName()) {
+      log(exchange, "rejecting HTTP request whose client certificate has a common name", {
+        advice: "the JSON gateway needs a certificate without a common name while auth is enabled",
+      });
       return commonNameRefused(exchange);
     }
     const allowedOrigin = allowsAll ? "*" : origins.has(origin) ? origin : undefined;
     if (allowedOrigin !== undefined) exchange.commonHeaders = corsHeaders(allowedOrigin, exchange.headers);
-    else if (isFromForeignPage(exchange)) return foreignPageRefused(exchange);
+    else if (isFromForeignPage(exchange)) {
+      log(exchange, "rejecting HTTP request from a page of another origin", { advice: advice.origin });
+      return foreignPageRefused(exchange);
+    }
     if (exchange.method === "OPTIONS") return exchange.respond(200, {}, "");
     handler(exchange);
   };

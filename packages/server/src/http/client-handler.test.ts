@@ -400,3 +400,15 @@ describe("access", () => {
     expect((await ask(handler, "/health", { peer })).status).toBe(200);
   });
 });
+
+test.each([
+  ["--host-whitelist", { hosts: () => false }, { headers: { host: "etcd.test:443" } }, { host: "etcd.test" }],
+  ["--cors", { cors: [] }, { headers: { host: "a", origin: "https://app.test" } }, { origin: "https://app.test" }],
+  ["common name", { refusesCommonName: () => true }, { peer: { tls: true, commonName: "root" } }, {}],
+])("a refusal is logged with advice about %s", async (remedy, access, request, fields) => {
+  const log = vi.fn();
+  await ask(createClientHandler({ ...parts(), logger: { log } }), "/v3/kv/range", request);
+  await ask(createClientHandler({ ...parts(access), logger: { log } }), "/v3/kv/range", request);
+  const advice = expect.stringContaining(remedy);
+  expect(log.mock.calls).toMatchObject([["warn", expect.stringContaining("rejecting"), { ...fields, advice }]]);
+});

@@ -93,7 +93,7 @@ export function createClientHandler(parts: ClientHandlerParts): HttpHandler {
   }
   if (gateway !== undefined) routes.set("/v3/", gateway);
   if (console !== undefined) routes.set("/console/", console);
-  return guarding(withAccess(createRouter(routes), access), parts.logger);
+  return guarding(withAccess(createRouter(routes), access, { logger: parts.logger }), parts.logger);
 }
 
 /** Creates the handler for `--listen-metrics-urls`, which has neither CORS nor `/version`. */
