@@ -17,6 +17,7 @@ import { corruptionOptions } from "../peers/peer-hashes.js";
 import { PeerNetwork } from "../peers/peer-network.js";
 import { RepairService } from "../repair/repair-service.js";
 import type { Repairer } from "../repair/repairer.js";
+import { requestTimeoutMs } from "../request-timeout.js";
 
 export interface AssemblyOptions extends Omit<BootstrapOptions, "makeTransport"> {
   /** This member was removed from the cluster: it must stop. */
@@ -98,7 +99,4 @@ function makeNetwork(env: Env, config: MemberConfig, identity: Identity, options
   });
 }
 
-/** Returns how many milliseconds a request may take. Source: etcd config.go ReqTimeout. */
-export function requestTimeoutMs({ electionMs }: Pick<MemberConfig, "electionMs">): number {
-  return 5000 + 2 * electionMs;
-}
+export { requestTimeoutMs };

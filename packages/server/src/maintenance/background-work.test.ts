@@ -1,5 +1,5 @@
 import { crc32c } from "@etcd-ts/api";
-import { Lessor, MemoryBackend, Mvcc } from "@etcd-ts/store";
+import { Lessor, MemoryBackend, Mvcc, WatchHub } from "@etcd-ts/store";
 import { expect, test, vi } from "vitest";
 import { MemberMetrics } from "../metrics/member-metrics.js";
 import { FakeClock } from "../peers/testing/fake-clock.js";
@@ -14,7 +14,8 @@ function setUp(parts = {}) {
   const work = new BackgroundWork({
     ...{ clock, lessor, mvcc },
     logger: { log: () => {} },
-    watchHub: { fetchWith: () => {} },
+    watchHub: new WatchHub(mvcc),
+    ...{ heartbeatMs: 100, electionTicks: 10 },
     machine: mvcc,
     metrics: new MemberMetrics({ extensive: false }),
     quarantine: { hasFailedChecksum: false },

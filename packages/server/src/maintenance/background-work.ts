@@ -4,6 +4,7 @@ import type { Lessor, Mvcc, StateMachine, WatchHub } from "@etcd-ts/store";
 import { Fetches } from "@etcd-ts/store/internal";
 import type { Clock, Logger } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
+import { requestTimeoutMs } from "../request-timeout.js";
 import { memberFlow } from "../scheduler/fair-queue.js";
 import { sliceMs } from "../scheduler/limits.js";
 import { queueOf, runSlices } from "../scheduler/slices.js";
@@ -16,7 +17,10 @@ export interface BackgroundParts extends DelayPorts {
   readonly logger: Logger;
   readonly watchHub: WatchHub;
   readonly machine: StateMachine;
-  readonly mvcc: Pick<Mvcc, "close" | "compactionFetches" | "compactionHashes" | "counts" | "nextCompactionStep">;
+  readonly mvcc: Pick<
+    Mvcc,
+    "close" | "compactionFetches" | "compactionHashes" | "counts" | "nextCompactionStep" | "nextDeletion"
+  >;
   readonly metrics: MemberMetrics;
   readonly lessor: Lessor;
   readonly quarantine: { readonly hasFailedChecksum: boolean };
@@ -30,11 +34,13 @@ export interface BackgroundParts extends DelayPorts {
   /** Rows of one batch of a compaction, and the pause between batches, so that requests come in between. */
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
+  readonly heartbeatMs: number;
+  readonly electionTicks: number;
 }
 
 /** On a disk that clients keep busy, a batch is deleted after this time even if its rows are not fetched yet. */
 const fetchWaitMsMax = 1000;
-/** How often a compaction that waits for a calmer time looks at the load. */
+/** How often a compaction that waits for a calmer time, or for watchers, looks again. */
 const delayPollMs = 20;
 const quietMs = 60_000;
 
@@ -55,6 +61,8 @@ export class BackgroundWork {
     this.#parts = parts;
     this.#delay = new CompactionDelay(parts);
     parts.watchHub.fetchWith(this.#watchFetches);
+    const waitMsMax = requestTimeoutMs({ electionMs: parts.heartbeatMs * parts.electionTicks });
+    parts.watchHub.allowCatchUp({ now: () => parts.clock.now(), waitMsMax });
     // Fetches take turns with clients' reads, so a compaction that waited for them could fall behind without a limit.
     parts.mvcc.compactionFetches = () => (parts.mustKeepUp() ? undefined : this.#compactionFetches);
   }
@@ -136,6 +144,10 @@ export class BackgroundWork {
     const { clock, compactionBatchLimit, compactionSleepMs, deletionsAllowed } = this.#parts;
     const endMs = clock.now() + sliceMs;
     for (;;) {
+      if (this.#waitsForWatchers()) {
+        this.#compactAfter(delayPollMs);
+        return true;
+      }
       const rows = Math.min(compactionBatchLimit, deletionsAllowed());
       if (rows === 0) {
         this.#warnOfFullDisk();
@@ -157,6 +169,12 @@ export class BackgroundWork {
       this.#compactAfter(next === "step" ? 0 : Math.ceil((compactionSleepMs * rows) / compactionBatchLimit));
       return true;
     }
+  }
+
+  #waitsForWatchers(): boolean {
+    const { mvcc, watchHub } = this.#parts;
+    const revision = mvcc.nextDeletion;
+    return revision !== undefined && watchHub.needsRows(revision) && this.#delay.mayWaitForWatchers();
   }
 
   #warnOfFullDisk(): void {

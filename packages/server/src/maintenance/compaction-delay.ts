@@ -3,6 +3,8 @@
  * member that is down. They would take a good part of that time, and no client waits for them.
  *
  * Meanwhile the data may grow by a limited amount, which falls to nothing over the time that they may wait.
+ *
+ * It also limits the growth while a compaction waits for watchers.
  */
 
 import type { Clock, Logger } from "../env.js";
@@ -51,6 +53,15 @@ export class CompactionDelay {
     const growthMax = compactions.dataBytes * growthShareMax * (1 - (nowMs - compactions.beganMs) / delayMsMax);
     if (growthMax <= 0 || dataBytes - compactions.dataBytes >= growthMax || !hasRoomFor(2 * growthMax)) return false;
     if (!compactions.hasWaited) logger.log("info", "the compaction waits while the member is short of CPU time");
+    compactions.hasWaited = true;
+    return true;
+  }
+
+  /** To be called while watchers need the rows. The writers may use half of the room that was left, and no more. */
+  mayWaitForWatchers(): boolean {
+    const compactions = this.#current();
+    const growthBytes = this.#ports.dataBytes() - compactions.dataBytes;
+    if (growthBytes > 0 && !this.#ports.hasRoomFor(growthBytes)) return false;
     compactions.hasWaited = true;
     return true;
   }

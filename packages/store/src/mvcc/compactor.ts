@@ -79,6 +79,8 @@ export class Compactor {
   readonly #hashBudget = new Budget(0);
   /** Completions of the jobs that have ended since `complete` was last called. */
   #ended: Completion[] = [];
+  /** No row of this revision or a later one has been deleted, and the index has them all. */
+  intactRevision = -1;
 
   constructor(ports: CompactorPorts) {
     this.#ports = ports;
@@ -109,6 +111,13 @@ export class Compactor {
 
   get pending(): boolean {
     return this.#jobs.length > 0;
+  }
+
+  /** The revision of the compaction whose first rows the next step would delete. */
+  get nextDeletion(): number | undefined {
+    const work = this.#jobs[0]?.work;
+    const isNext = work !== undefined && work.hashing === undefined && work.revision > this.intactRevision;
+    return isNext ? work.revision : undefined;
   }
 
   /** What the next step works on. */
@@ -183,6 +192,7 @@ export class Compactor {
   /** True when more remain. */
   #deleteRows(revision: number, rowsMax: number): boolean {
     const { backend, index, counts } = this.#ports;
+    this.intactRevision = Math.max(this.intactRevision, revision);
     const dead: RevisionKey[] = [];
     const isMoreLeft = index.dropHistory(revision, rowsMax, (main, sub, tombstone) =>
       dead.push({ main, sub, tombstone }),

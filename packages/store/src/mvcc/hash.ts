@@ -67,11 +67,14 @@ export class KeyValueHasher {
 /** Rows handed to the visitor before a slice may end. */
 const bytesPerUnit = 256;
 
-/** The hash of the store at `revision` (0 = current), in slices. The bounds must hold until it ends (a pin). */
+/**
+ * The hash of the store at `revision` (0 = current), in slices. The bounds must hold until it ends (a pin). With
+ * `isCompacting`, it leaves out the rows that are yet to be deleted, and so equals that of a member that has finished.
+ */
 export function* hashTask(
   backend: Backend,
   index: KeyIndex,
-  bounds: ReadBounds,
+  bounds: ReadBounds & { readonly isCompacting?: boolean },
   revision: number,
   crc32c: Crc32c,
   budget: Budget,
@@ -81,19 +84,26 @@ export function* hashTask(
   if (revision > bounds.currentRevision) return "futureRev";
   const hashRevision = revision === 0 ? bounds.currentRevision : revision;
   const keepsAny = (yield* index.countTask("", undefined, hashRevision, budget)) > 0;
-  return yield* hashRowsTask({ backend, index, crc32c }, { compactRevision, hashRevision, keepsAny }, budget);
+  const rows = { compactRevision, hashRevision, keepsAny, isCompacting: bounds.isCompacting === true };
+  return yield* hashRowsTask({ backend, index, crc32c }, rows, budget);
+}
+
+interface HashedRows extends Omit<KeyValueHash, "hash"> {
+  readonly keepsAny: boolean;
+  readonly isCompacting?: boolean;
 }
 
 /** Hashes the rows up to `hashRevision`. Without `keepsAny`, etcd hashes also those that were due to be compacted. */
 export function* hashRowsTask(
   { backend, index, crc32c }: { readonly backend: Backend; readonly index: KeyIndex; readonly crc32c: Crc32c },
-  { compactRevision, hashRevision, keepsAny }: Omit<KeyValueHash, "hash"> & { readonly keepsAny: boolean },
+  { compactRevision, hashRevision, keepsAny, isCompacting = false }: HashedRows,
   budget: Budget,
 ): Task<KeyValueHash> {
   const check = new RowCheck(backend, index, () => compactRevision);
   const isKept = (_key: string, main: number, sub: number): boolean =>
-    check.slot >= 0 && index.isKept(check.slot, main, sub, hashRevision);
-  const hasher = new KeyValueHasher(crc32c, { compactRevision, revision: hashRevision }, keepsAny ? isKept : undefined);
+    check.slot >= 0 && index.isKept(check.slot, main, sub, keepsAny ? hashRevision : compactRevision);
+  const bounds = { compactRevision, revision: hashRevision };
+  const hasher = new KeyValueHasher(crc32c, bounds, keepsAny || isCompacting ? isKept : undefined);
   let next: { main: number; sub: number } | undefined = { main: 0, sub: 0 };
   while (next !== undefined) {
     const from: { main: number; sub: number } = next;

@@ -132,6 +132,11 @@ export class Mvcc implements WatchSource {
     return this.#compactRevision;
   }
 
+  /** @internal The history from this revision on still exists. It is below `compactRevision` until that compaction deletes rows. */
+  intactRevision(): number {
+    return this.#compactor.intactRevision;
+  }
+
   /** How many keys there are. */
   get keyCount(): number {
     return this.#index.liveCount;
@@ -206,6 +211,8 @@ export class Mvcc implements WatchSource {
     this.#currentRevision = restored.currentRevision;
     this.#compactRevision = restored.compactRevision;
     if (restored.unfinishedCompactRevision !== undefined) this.compact(restored.unfinishedCompactRevision);
+    // An unfinished compaction may have deleted some of its rows.
+    this.#compactor.intactRevision = this.#compactRevision;
   }
 
   /** The database is wrong and `replaceTask` follows: drops the open transaction and the hashes of compactions. */
@@ -316,7 +323,8 @@ export class Mvcc implements WatchSource {
   *#hashTask(bounds: ReadBounds, revision: number, budget: Budget): Task<KeyValueHash | RangeRefusal> {
     const cached = this.#hashes.at(revision);
     if (cached !== undefined) return cached;
-    return yield* hashTask(this.#backend, this.#index, bounds, revision, this.#options.crc32c, budget);
+    const hashed = { ...bounds, isCompacting: this.#compactor.pending };
+    return yield* hashTask(this.#backend, this.#index, hashed, revision, this.#options.crc32c, budget);
   }
 
   #startRead<Result>(makeTask: (bounds: ReadBounds, budget: Budget) => Task<Result>): SlicedRead<Result> {
@@ -502,6 +510,11 @@ export class Mvcc implements WatchSource {
   /** What the next `compactionStep` works on. */
   get nextCompactionStep(): "index" | "rows" {
     return this.#compactor.nextStep;
+  }
+
+  /** @internal The revision of the compaction whose first rows the next `compactionStep` would delete. */
+  get nextDeletion(): number | undefined {
+    return this.#compactor.nextDeletion;
   }
 
   /** Does about `rowsMax` rows of compaction work; true when more remains. */

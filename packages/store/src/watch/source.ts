@@ -11,6 +11,8 @@ export interface WatchSource {
   currentRevision(): number;
   /** The last compacted revision: history below it is gone. −1 when nothing was ever compacted. */
   compactRevision(): number;
+  /** @internal See `Mvcc.intactRevision`. */
+  intactRevision?(): number;
   /** Whether a key in [lo, hi) has changed at `revision` or since; `hi` undefined = no upper bound. */
   changedSince(lo: string, hi: string | undefined, revision: number): boolean;
   /**

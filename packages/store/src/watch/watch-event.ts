@@ -76,11 +76,11 @@ export class WatchEvent {
 
   /**
    * Makes the form with prev_kv, from the store as it is now; must precede the use of that form. A put that created its
-   * key has none, and neither has an event whose predecessor was compacted.
+   * key has none, and neither has an event whose predecessor is older than `oldestRevision`.
    */
-  loadPrevious(source: WatchSource, slab: SlabAllocator): void {
+  loadPrevious(source: WatchSource, slab: SlabAllocator, oldestRevision: number = source.compactRevision()): void {
     if (this.#bytesWithPrevious !== undefined) return;
-    const previous = this.#findPrevious(source);
+    const previous = this.#findPrevious(source, oldestRevision);
     if (previous === undefined) {
       this.#bytesWithPrevious = this.#bytes;
       return;
@@ -92,10 +92,10 @@ export class WatchEvent {
     this.#bytesWithPrevious = bytes;
   }
 
-  #findPrevious(source: WatchSource): Uint8Array | undefined {
+  #findPrevious(source: WatchSource, oldestRevision: number): Uint8Array | undefined {
     if (!this.isDelete && this.#createdAt() === this.revision) return undefined;
     const before = this.revision - 1;
-    return before < source.compactRevision() ? undefined : source.recordAt(this.key, before);
+    return before < oldestRevision ? undefined : source.recordAt(this.key, before);
   }
 
   #createdAt(): number {

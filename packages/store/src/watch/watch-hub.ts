@@ -4,7 +4,8 @@
  * A watcher is *synced* when it has been given everything up to the current revision; then what is published next is
  * queued on its stream at once. One that starts in the past, or whose stream was full, is behind: it catches up from
  * the store's history in rounds, `syncStep` by `syncStep`, together with others, and becomes synced at the end. One
- * whose next revision was compacted meanwhile is cancelled. So per watcher:
+ * whose next revision was compacted meanwhile is cancelled, unless it was synced a moment ago and the rows still exist
+ * (recent-watchers.ts). So per watcher:
  *
  * 1. events come in the order of revisions, within one in order of execution, each once, none left out;
  * 2. all events of one revision are in one response (unless the client asked for fragments);
@@ -36,6 +37,7 @@ import {
   syncWatchersMax,
 } from "./limits.js";
 import { PackedEvents } from "./packed-events.js";
+import { type CatchUpTime, RecentWatchers } from "./recent-watchers.js";
 import type { Change, Publisher, WatchSource } from "./source.js";
 import { rowsOfStep } from "./step-rows.js";
 import { WatchBudget } from "./watch-budget.js";
@@ -83,6 +85,7 @@ export class WatchHub {
   #eventsTotal = 0;
   readonly #slab = new SlabAllocator(eventSlabBytes);
   #fetcher: CatchUpFetcher | undefined;
+  #recent: RecentWatchers | undefined;
 
   constructor(source: WatchSource, options?: WatchHubOptions) {
     this.#source = source;
@@ -142,6 +145,7 @@ export class WatchHub {
     if (watcher.state === "removed") return;
     if (watcher.state !== "compacted") this.#count(watcher, -1);
     this.#leave(watcher);
+    this.#recent?.delete(watcher);
     watcher.stream.removeWatcher(watcher);
   }
 
@@ -170,7 +174,7 @@ export class WatchHub {
     const matched = changes.length === 1 ? this.#matchOne(changes[0] as Change) : this.#matchAll(changes);
     for (const watcher of matched) {
       watcher.minRevision = revision + 1;
-      if (!this.#deliver(watcher, revision)) this.#synced.delete(watcher);
+      if (!this.#deliver(watcher, revision)) this.#leaveSynced(watcher);
     }
   }
 
@@ -182,7 +186,7 @@ export class WatchHub {
         const end = watcher.isRange ? watcher.end : `${watcher.key}\0`;
         if (!this.#source.changedSince(watcher.key, end, revision)) continue;
         watcher.minRevision = revision;
-        this.#synced.delete(watcher);
+        this.#leaveSynced(watcher);
         this.#becomeWaiting(watcher);
       }
     }
@@ -235,7 +239,7 @@ export class WatchHub {
         if (watcher.state !== "synced") continue;
         watcher.minRevision = Math.max(watcher.minRevision, this.#revision + 1);
         if (watcher.minRevision > current) continue;
-        this.#synced.delete(watcher);
+        this.#leaveSynced(watcher);
         this.#becomeWaiting(watcher);
       }
     }
@@ -254,6 +258,17 @@ export class WatchHub {
    */
   fetchWith(fetches: Fetches): void {
     this.#fetcher = new CatchUpFetcher(this.#source, fetches, this.#syncBytesMax);
+  }
+
+  /** @internal Gives watchers that fall behind this time to catch up. The caller must ask `needsRows` before it deletes any. */
+  allowCatchUp(time: CatchUpTime): void {
+    this.#recent = new RecentWatchers(time);
+  }
+
+  /** @internal Whether a watcher that was current a moment ago needs rows that the compaction at `revision` deletes. */
+  needsRows(revision: number): boolean {
+    // The events of that revision itself survive the compaction, but their previous values do not.
+    return this.#recent?.hasAnyBetween(this.#oldestRevision(), revision) === true;
   }
 
   /**
@@ -359,8 +374,9 @@ export class WatchHub {
     const compacted = this.#source.compactRevision();
     let lo: number | undefined;
     for (const watcher of this.#queue.round) {
-      if (watcher.minRevision < compacted) {
+      if (watcher.minRevision < (this.#recent?.has(watcher) === true ? this.#oldestRevision() : compacted)) {
         this.#leaveQueue(watcher);
+        this.#recent?.delete(watcher);
         watcher.state = "compacted";
         this.#count(watcher, -1);
         watcher.stream.pushCompacted(watcher, compacted);
@@ -373,6 +389,12 @@ export class WatchHub {
       } else if (lo === undefined || watcher.minRevision < lo) lo = watcher.minRevision;
     }
     return lo;
+  }
+
+  /** The oldest revision that any watcher may read. */
+  #oldestRevision(): number {
+    const intact = this.#recent?.isEmpty === false ? this.#source.intactRevision?.() : undefined;
+    return intact ?? this.#source.compactRevision();
   }
 
   /** Reads history from `lo` on and gives it to the watchers of the round. */
@@ -457,7 +479,7 @@ export class WatchHub {
     for (const event of events) {
       if (event.revision !== revision && bytes >= bytesMax) return event.revision;
       revision = event.revision;
-      event.loadPrevious(this.#source, this.#slab);
+      event.loadPrevious(this.#source, this.#slab, this.#oldestRevision());
       bytes += event.bytes(true).length;
     }
     return undefined;
@@ -515,7 +537,7 @@ export class WatchHub {
   #loadPrevious(events: readonly WatchEvent[]): number {
     let bytes = 0;
     for (const event of events) {
-      event.loadPrevious(this.#source, this.#slab);
+      event.loadPrevious(this.#source, this.#slab, this.#oldestRevision());
       bytes += event.bytes(true).length;
     }
     return bytes;
@@ -526,6 +548,12 @@ export class WatchHub {
   #becomeSynced(watcher: Watcher): void {
     watcher.state = "synced";
     this.#synced.add(watcher);
+    this.#recent?.delete(watcher);
+  }
+
+  #leaveSynced(watcher: Watcher): void {
+    this.#synced.delete(watcher);
+    this.#recent?.add(watcher);
   }
 
   #becomeWaiting(watcher: Watcher): void {
