@@ -3,7 +3,7 @@
 import { nameOf, type ReportedMember } from "./cluster-state.js";
 import type { Finding } from "./findings.js";
 import { formatId } from "./format.js";
-import { type ProgressFinding, progressFindings } from "./progress.js";
+import { linkOf, type ProgressFinding, progressFindings } from "./progress.js";
 import { etcdctlFor, type RemedyContext, type Step } from "./steps.js";
 import { leaderOf } from "./topology.js";
 
@@ -18,6 +18,9 @@ export function progressSteps(finding: Finding, context: RemedyContext): readonl
     case "overdue": {
       if (finding.work === "renewal") {
         const leader = context.state.members.filter(({ id }) => id === leaderOf(context.state));
+        if (leader.some((one) => isCertificateRefused(finding.member, one))) {
+          return [advise(words.steps.checkPeerCertificates)];
+        }
         return [...moveLeaderSteps(context, leader), advise(words.steps.checkNewConnections)];
       }
       const isOfDisk = finding.work === "log" || finding.work === "database";
@@ -62,7 +65,7 @@ export function moveLeaderSteps(context: RemedyContext, suspects: readonly Repor
     ({ isLearner, probe }) => !isLearner && probe.kind === "responded" && probe.view?.isQuarantined !== true,
   );
   const isLinked = (from: ReportedMember, to: ReportedMember): boolean =>
-    from === to || from.probe.view?.connected.includes(to.id) !== false;
+    from === to || (from.probe.view?.connected.includes(to.id) !== false && !isCertificateRefused(from, to));
   const fit = voters.filter(
     (voter) =>
       voter.probe.view !== undefined &&
@@ -76,6 +79,11 @@ export function moveLeaderSteps(context: RemedyContext, suspects: readonly Repor
   // The command ends at the first endpoint that fails, as a quarantined member does.
   const commands = [etcdctlFor(context, [leader], `move-leader ${formatId(next.id)}`)];
   return [{ text: words.moveLeaderAway(nameOf(leader), nameOf(next)), commands }];
+}
+
+/** The streams between such members stay open, so they still count as connected. */
+function isCertificateRefused(from: ReportedMember, to: ReportedMember): boolean {
+  return linkOf(from, to)?.isCertificateRefused === true;
 }
 
 function isOfCalls(finding: ProgressFinding): boolean {

@@ -5,6 +5,7 @@ const ids = ["1", "2", "3"];
 const quick = { large: "quick", largeSeconds: 0.01 };
 const slow = { large: "slow", largeSeconds: 0.6 };
 const lost = { large: "lost", largeSeconds: 1.7 };
+const refused = { all: { large: "unknown", isCertificateRefused: true } };
 const waits = (waitSeconds) => ({ waitSeconds, longestWaitSeconds: waitSeconds });
 const writes = (...logWriteSeconds) => ({ logWriteSeconds });
 const at = (index, revision, count = 2) => ({ positions: Array(count).fill([index, revision]) });
@@ -102,6 +103,7 @@ test.each([
     "3",
   ],
   ["the leader is faulty, and a follower has paused", [waits({ log: 2.3 }), { pausedSeconds: 0.6 }], "3"],
+  ["the leader is faulty, and the others refuse each other's certificates", [waits({ log: 2.3 }), refused], undefined],
   ["a follower is faulty", [{}, waits({ log: 2.3 })], undefined],
   ["the faulty leader has handed over meanwhile", [{ ...waits({ log: 2.3 }), isLeader: false }], undefined],
 ])("the target of move-leader when %s", (_, changes, target) => {
@@ -136,4 +138,14 @@ test.each([
   ["cannot test its links", { links: undefined, electionSeconds: undefined }, "quick"],
 ])("the links of a member that %s", (_, change, large) => {
   expect(pairsIn(stateOf(change)).map((pair) => pair.large)).toEqual([large, large, "quick"]);
+});
+
+test.each([
+  ["all certificates have", [refused, { ...refused, ...waits({ renewal: 7 }) }, refused]],
+  ["its own certificate has", [{}, { ...refused, ...waits({ renewal: 7 }) }]],
+])("when a follower's renewals wait because %s expired, the only advice is the certificate", (_, changes) => {
+  const state = stateOf(...changes);
+  const steps = findingsIn(state, undefined).flatMap((each) => remedyFor(each, { state, words: diagnosisWords }));
+  expect(summary(state)).toContain("overdue renewal m2");
+  expect(new Set(steps.map(({ text }) => text))).toEqual(new Set([diagnosisWords.steps.checkPeerCertificates]));
 });

@@ -12,10 +12,13 @@ function setup(initial) {
   let busyUntilMs = 0;
   const connect = () => {
     const connection = { isOpen: true, isForgotten: false, isReset: false, fail() {} };
+    // `expired` names the certificate that is refused. The peer refuses this member's only after the handshake.
+    connection.wasRefused = peer.expired === "theirs";
+    connection.isDoomed = peer.expired === "ours";
     seen.handshakesMax = Math.max(seen.handshakesMax, ++seen.handshakes);
     connection.ready = new Promise((resolve, reject) => {
       connection.fail = reject;
-      const end = () => (peer.isRefusing ? reject(new Error("refused")) : resolve());
+      const end = () => (peer.isRefusing || connection.wasRefused ? reject(new Error("refused")) : resolve());
       if (!peer.isSilent) clock.setTimer(2 * peer.roundTripMs, end);
     }).finally(() => seen.handshakes--);
     connection.isUsable = () => connection.isOpen;
@@ -30,6 +33,8 @@ function setup(initial) {
     new Promise((resolve, reject) => {
       seen.requests++;
       connection.fail = reject;
+      connection.wasRefused = connection.isDoomed;
+      if (connection.isDoomed) return void clock.setTimer(2 * peer.roundTripMs, () => reject(new Error("hang up")));
       if (connection.isReset) return reject(new Error("reset"));
       if (connection.isForgotten) return;
       busyUntilMs = Math.max(busyUntilMs, clock.now()) + peer.serviceMs;
@@ -216,3 +221,26 @@ test("a handshake ends when nobody waits for it, or after its limit", async () =
   await clock.advance(poolLimits.handshakeMs);
   expect(patient).toEqual([{ result: "closed", ms: poolLimits.handshakeMs }]);
 });
+
+test.each(["theirs", "ours"])(
+  "while the certificate that is %s is refused, the groups share the open connection",
+  async (expired) => {
+    const { peer, clock, connections, request } = setup({ roundTripMs: 4, delayMs: 5 });
+    const served = async (count, group) => {
+      const results = request(count, { group });
+      await clock.advance(200);
+      return succeeded(results);
+    };
+    await served(1, "probes");
+    peer.expired = expired;
+    expect(await served(1, "leases")).toBe(0);
+    expect([await served(1, "leases"), await served(1, "probes")]).toEqual([1, 1]);
+    // The further connections that a burst opens are refused, which must not close the one that works.
+    expect(await served(3, "leases")).toBeGreaterThan(0);
+    expect([await served(1, "probes"), connections[0].isOpen]).toEqual([1, true]);
+    peer.expired = undefined;
+    expect(await served(10, "leases")).toBe(10);
+    const opened = connections.length;
+    expect([await served(1, "probes"), connections.length]).toEqual([1, opened + 1]);
+  },
+);

@@ -3,6 +3,9 @@
  *
  * A TLS handshake costs as much as many requests. So a request that finds no idle connection takes the next one that
  * becomes free, and the pool grows only while that shortens the wait. See docs/internals/peer-protocol.md.
+ *
+ * Certificates are checked only when a connection is opened. While new ones are refused, the open ones cannot be replaced,
+ * so all groups share them.
  */
 
 import type { Clock, PostRequest, Timer } from "../../env.js";
@@ -44,6 +47,8 @@ export interface PoolClock extends Pick<Clock, "now" | "setTimer"> {
 export interface Connection {
   /** Settles when the handshake has ended. */
   readonly ready: Promise<void>;
+  /** Whether TLS has ended it before any response, as it does once a certificate has expired. */
+  readonly wasRefused?: boolean;
   /** Whether it can carry another request. */
   isUsable(): boolean;
   /** Fails the handshake or the request that is under way. */
@@ -74,6 +79,8 @@ interface Link<C, Result> {
   readonly connection: C;
   /** When its handshake ended or its last response came. */
   heardAtMs: number;
+  /** It has had no response yet. */
+  isNew: boolean;
   /** It may be dead, so it does not count among the group's connections. */
   isSuspect: boolean;
   job: Job<C, Result> | undefined;
@@ -81,9 +88,19 @@ interface Link<C, Result> {
   unusedTimer?: Timer;
 }
 
+/** What the groups of a pool have in common. */
+interface Groups<C extends Connection, Result> {
+  readonly all: Map<string, Group<C, Result>>;
+  /** True from when a connection was refused until a new one has responded. */
+  areRefused: boolean;
+  /** Gives the requests that wait a connection, or opens one. */
+  serve(): void;
+}
+
 export class ConnectionPool<C extends Connection, Result> {
   readonly #clock: PoolClock;
   readonly #groups = new Map<string, Group<C, Result>>();
+  readonly #common: Groups<C, Result> = { all: this.#groups, areRefused: false, serve: () => this.#serve() };
 
   constructor(clock: PoolClock) {
     this.#clock = clock;
@@ -97,7 +114,7 @@ export class ConnectionPool<C extends Connection, Result> {
   request(request: PoolRequest<C, Result>): Promise<Result> {
     let group = this.#groups.get(request.group);
     if (group === undefined) {
-      group = new Group(this.#clock, () => this.#grow());
+      group = new Group(this.#clock, this.#common);
       this.#groups.set(request.group, group);
     }
     return group.request(request);
@@ -108,7 +125,8 @@ export class ConnectionPool<C extends Connection, Result> {
   }
 
   /** The group with the fewest handshakes goes first. */
-  #grow(): void {
+  #serve(): void {
+    if (this.#common.areRefused) for (const group of this.#groups.values()) group.takeIdleOfOthers();
     for (;;) {
       let handshakes = 0;
       let next: Group<C, Result> | undefined;
@@ -124,7 +142,7 @@ export class ConnectionPool<C extends Connection, Result> {
 
 class Group<C extends Connection, Result> {
   readonly #clock: PoolClock;
-  readonly #grow: () => void;
+  readonly #groups: Groups<C, Result>;
   readonly #links = new Set<Link<C, Result>>();
   readonly #connecting = new Set<C>();
   /** The last is used first, so that the peer closes those that are not needed. */
@@ -143,9 +161,9 @@ class Group<C extends Connection, Result> {
   /** When no request waited, or the fastest response was forgotten, whichever was later. */
   #backlogSinceMs = 0;
 
-  constructor(clock: PoolClock, grow: () => void) {
+  constructor(clock: PoolClock, groups: Groups<C, Result>) {
     this.#clock = clock;
-    this.#grow = grow;
+    this.#groups = groups;
   }
 
   get handshakes(): number {
@@ -223,6 +241,7 @@ class Group<C extends Connection, Result> {
     const timer = this.#clock.setTimer(poolLimits.handshakeMs, () => connection.close());
     const ended = (handle: () => void): void => {
       timer.cancel();
+      this.#groups.areRefused ||= connection.wasRefused === true;
       if (this.#connecting.delete(connection)) handle();
       this.#dispatch();
     };
@@ -236,15 +255,32 @@ class Group<C extends Connection, Result> {
     for (const link of this.#idle.splice(0)) this.#drop(link);
   }
 
+  /** Sends the requests that wait over idle connections of other groups, which then belong to this one. */
+  takeIdleOfOthers(): void {
+    for (const other of this.#groups.all.values()) {
+      for (const link of other.#idle.filter(({ connection, isNew }) => !isNew && connection.isUsable())) {
+        const job = first(this.#repeats) ?? first(this.#waiting);
+        if (job === undefined) return;
+        other.#idle.splice(other.#idle.indexOf(link), 1);
+        other.#links.delete(link);
+        this.#links.add(link);
+        this.#send(link, job);
+      }
+    }
+  }
+
   #connected(connection: C): void {
-    const link: Link<C, Result> = { connection, heardAtMs: this.#clock.now(), isSuspect: false, job: undefined };
+    const heardAtMs = this.#clock.now();
+    const link: Link<C, Result> = { connection, heardAtMs, isNew: true, isSuspect: false, job: undefined };
     this.#links.add(link);
     if (connection === this.#trial) {
       const job = first(this.#overdue);
       if (job !== undefined) return this.#send(link, job);
       this.#trial = undefined;
     }
-    this.#idle.push(link);
+    // It may still be refused, so the connections that have responded go first.
+    if (this.#groups.areRefused) this.#idle.unshift(link);
+    else this.#idle.push(link);
     link.unusedTimer = this.#clock.setTimer(poolLimits.unusedMs, () => {
       this.#idle = this.#idle.filter((other) => other !== link);
       this.#drop(link);
@@ -274,7 +310,7 @@ class Group<C extends Connection, Result> {
       if (link.connection.isUsable()) this.#send(link, job);
       else this.#drop(link);
     }
-    this.#grow();
+    this.#groups.serve();
   }
 
   #send(link: Link<C, Result>, job: Job<C, Result>): void {
@@ -308,7 +344,7 @@ class Group<C extends Connection, Result> {
     if (repeatAfterMs === undefined) return;
     job.repeatTimer = this.#clock.setTimer(repeatAfterMs, () => {
       this.#overdue.add(job);
-      this.#grow();
+      this.#groups.serve();
     });
   }
 
@@ -318,6 +354,8 @@ class Group<C extends Connection, Result> {
     response: { result: Result; sentAtMs: number; idleMs: number },
   ): void {
     link.heardAtMs = this.#clock.now();
+    if (link.isNew) this.#groups.areRefused = false;
+    link.isNew = false;
     this.#setSuspect(link, false);
     this.#earnCredit(link.heardAtMs - response.sentAtMs, this.#idleMs() - response.idleMs);
     if (this.#links.has(link) && link.connection.isUsable()) this.#idle.push(link);
@@ -368,7 +406,8 @@ class Group<C extends Connection, Result> {
 
   /** Otherwise each of the idle connections might fail a request of its own. */
   #broke(link: Link<C, Result>, job: Job<C, Result>, error: unknown): void {
-    if (this.#links.has(link)) this.closeIdle();
+    if (link.connection.wasRefused === true) this.#groups.areRefused = true;
+    else if (this.#links.has(link)) this.closeIdle();
     this.#drop(link);
     if (job.links.size === 0) this.#fail(job, error);
   }

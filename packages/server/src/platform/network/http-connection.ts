@@ -28,6 +28,9 @@ export class HttpConnection implements Connection {
   readonly ready: Promise<void>;
   /** Until its response is complete. */
   #exchange: Exchange | undefined;
+  /** True from when TCP has connected for TLS, until the peer responds or this member closes the connection. */
+  #isUnproven = false;
+  wasRefused = false;
 
   constructor(url: URL, socketPath: string | undefined, tls: DialTls | undefined) {
     const host = url.hostname.replace(/^\[|\]$/g, "");
@@ -44,6 +47,9 @@ export class HttpConnection implements Connection {
       socket.on("error", reject);
       socket.on("close", () => reject(new Error("the connection was closed before its handshake ended")));
     });
+    socket.once("connect", () => {
+      this.#isUnproven = tls !== undefined;
+    });
     socket.on("data", (bytes: Buffer) => this.#received(bytes));
     socket.on("end", () => this.#received(undefined));
     socket.on("error", (error) => this.#fail(error));
@@ -55,6 +61,7 @@ export class HttpConnection implements Connection {
   }
 
   close(): void {
+    this.#isUnproven = false;
     this.socket.destroy();
   }
 
@@ -110,6 +117,7 @@ export class HttpConnection implements Connection {
   /** Undefined stands for the end of what the peer sends. */
   #received(bytes: Buffer | undefined): void {
     const exchange = this.#exchange;
+    if (bytes !== undefined) this.#isUnproven = false;
     // A server may send status 408 before it closes an idle connection.
     if (exchange === undefined) return this.close();
     try {
@@ -125,6 +133,8 @@ export class HttpConnection implements Connection {
   }
 
   #fail(error: unknown): void {
+    // With TLS 1.3, a peer refuses this member's certificate only after the handshake, by closing the connection.
+    this.wasRefused ||= this.#isUnproven;
     this.#exchange?.reject(error);
     this.#exchange = undefined;
     this.close();
