@@ -1,4 +1,4 @@
-/** Debian's haproxy and nginx as gRPC proxies before one endpoint. `tests/interop/build.sh proxies` obtains them. */
+/** Debian's haproxy and nginx as proxies before one endpoint. `tests/interop/build.sh proxies` obtains them. */
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -36,6 +36,28 @@ export function startNginx(
   upstream: string,
   { all = "", kv = "" }: { readonly all?: string; readonly kv?: string } = {},
 ): Promise<ForeignProxy> {
+  return startNginxServer(
+    (endpoint) => `
+        listen ${endpoint} http2;
+        ${all}
+        location / { grpc_pass ${upstream}; }
+        location /etcdserverpb.KV/ { ${kv} grpc_pass ${upstream}; }`,
+  );
+}
+
+/** Serves a peer port. `directives` go into the proxy's `server` section. */
+export function startPeerNginx(upstream: string, directives = ""): Promise<ForeignProxy> {
+  return startNginxServer(
+    (endpoint) => `
+        listen ${endpoint};
+        client_max_body_size 0;
+        proxy_buffering off;
+        ${directives}
+        location / { proxy_pass http://${upstream}; }`,
+  );
+}
+
+function startNginxServer(serverOf: (endpoint: string) => string): Promise<ForeignProxy> {
   const configOf = (endpoint: string): string => `
     daemon off;
     master_process off;
@@ -45,12 +67,7 @@ export function startNginx(
     http {
       access_log off;
       ${["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`).join(" ")}
-      server {
-        listen ${endpoint} http2;
-        ${all}
-        location / { grpc_pass ${upstream}; }
-        location /etcdserverpb.KV/ { ${kv} grpc_pass ${upstream}; }
-      }
+      server { ${serverOf(endpoint)} }
     }
 `;
   return start("nginx", ["-p", ".", "-e", "stderr", "-c", "config"], configOf);

@@ -5,7 +5,7 @@
  * Only the other side's time counts: while this member is busy itself, nobody is waited for.
  */
 
-import type { Clock, Timer } from "../env.js";
+import type { Clock, Network, PostRequest, PostResponse, Timer } from "../env.js";
 
 /** The other side was silent for too long. */
 export class SilenceError extends Error {
@@ -62,6 +62,18 @@ function within<Value>(clock: Clock, limitMs: number, promise: Promise<Value>): 
  */
 export const signsPreference = "signs-of-life";
 
+/**
+ * Signs of life are interim responses, and nginx takes the first of those for the final response. So the sender also puts
+ * this option into the `Connection` header, which a proxy does not pass on. Source: RFC 9110, 7.6.1.
+ */
+export const directOption = "x-etcd-ts-direct";
+/** Names a request whose sender can do without signs of life. Releases before 1.5 do not send it. */
+export const requestIdHeader = "x-etcd-ts-request-id";
+/** A GET with the id of a request in this header gets `stillServedStatus` while the receiver works on that request. */
+export const awaitedIdHeader = "x-etcd-ts-awaited-id";
+export const stillServedStatus = 202;
+const responseBytesMax = 64 * 1024;
+
 export interface PatienceLimits {
   /** How long the receiver may take nothing and say nothing. */
   readonly silenceMsMax: number;
@@ -71,7 +83,7 @@ export interface PatienceLimits {
 
 /**
  * Gives up a request with a long body when its receiver is silent: while it takes nothing of the body, and from the end
- * of that until it responds.
+ * of that until it responds. A receiver that has shown no sign of life may be behind a proxy, and is asked first.
  */
 export class Patience {
   readonly #clock: Clock;
@@ -79,6 +91,8 @@ export class Patience {
   readonly #controller = new AbortController();
   #timer: Timer | undefined;
   #hasShownLife = false;
+  /** Asks the receiver whether it still works on the request. It never rejects. */
+  #isStillServed: (() => Promise<boolean>) | undefined;
 
   constructor(clock: Clock, limits: PatienceLimits) {
     this.#clock = clock;
@@ -93,6 +107,19 @@ export class Patience {
   /** The request begins: the receiver is dialled, and then asks for the first piece. */
   begin(): void {
     this.#wait(this.#limits.silenceMsMax);
+  }
+
+  /** Sends the request that is waited for. */
+  post(network: Pick<Network, "post">, request: Omit<PostRequest, "timeoutMs">): Promise<PostResponse> {
+    const id = `${request.headers["x-server-from"]}-${this.#clock.now()}`;
+    const question = { url: request.url, headers: { [awaitedIdHeader]: id }, timeoutMs: this.#limits.silenceMsMax };
+    this.#isStillServed = () =>
+      network.post({ ...question, method: "GET", signal: this.signal, responseBytesMax }).then(
+        ({ status }) => status === stillServedStatus,
+        () => false,
+      );
+    const headers = { ...request.headers, prefer: signsPreference, connection: directOption, [requestIdHeader]: id };
+    return network.post({ ...request, headers, timeoutMs: 0, signal: this.signal, onSign: () => this.heard() });
   }
 
   /** The pieces, to be sent. */
@@ -128,7 +155,17 @@ export class Patience {
 
   #wait(limitMs: number): void {
     this.#rest();
-    this.#timer = setSilenceTimer(this.#clock, limitMs, () => this.#controller.abort(new SilenceError(limitMs)));
+    const decide = (isStillServed: boolean): void => {
+      // The receiver may have taken a piece, or responded, while it was asked.
+      if (this.#timer !== timer) return;
+      if (isStillServed) this.#wait(this.#limits.silenceMsMax);
+      else this.#controller.abort(new SilenceError(limitMs));
+    };
+    const timer = setSilenceTimer(this.#clock, limitMs, () => {
+      if (this.#hasShownLife || this.#isStillServed === undefined) decide(false);
+      else void this.#isStillServed().then(decide);
+    });
+    this.#timer = timer;
   }
 
   #rest(): void {

@@ -20,7 +20,7 @@ import { standingHeaders } from "./data-standing.js";
 import { hexId, type LocalIdentity, requestHeaders } from "./identity.js";
 import { reportsRemoval } from "./message-gate.js";
 import type { PeerStatus } from "./peer-status.js";
-import { Patience, signsPreference } from "./silence.js";
+import { Patience } from "./silence.js";
 import { SnapshotQueue, type SnapshotRequest, type Transfer } from "./snapshot-queue.js";
 import { encodeMessageFrame } from "./stream-codec.js";
 import type { UrlPicker } from "./url-picker.js";
@@ -200,20 +200,12 @@ export class SnapshotSender {
     type: string,
   ): Promise<void> {
     const { network, local } = this.#ports;
-    const response = await network.post({
+    const response = await patience.post(network, {
       url: `${url}/raft/snapshot`,
       method: "POST",
-      headers: {
-        ...requestHeaders(local),
-        "content-type": type,
-        prefer: signsPreference,
-        ...headers,
-      },
+      headers: { ...requestHeaders(local), "content-type": type, ...headers },
       body,
       trailers,
-      timeoutMs: 0,
-      signal: patience.signal,
-      onSign: () => patience.heard(),
       responseBytesMax,
     });
     if (reportsRemoval(response)) this.#ports.removed();

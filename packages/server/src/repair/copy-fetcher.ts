@@ -115,8 +115,8 @@ export class CopyFetcher {
     const awaited: Awaited = { ...wanted, token, patience, result: undefined };
     this.#awaited = awaited;
     patience.begin();
-    const refusal = await network
-      .post({
+    const refusal = await patience
+      .post(network, {
         url: url + requestPath,
         method: "POST",
         headers: {
@@ -126,10 +126,7 @@ export class CopyFetcher {
           ...(wanted.needsConfirmed ? { [needsHeader]: "confirmed" } : {}),
           ...(compression === undefined ? {} : { [acceptHeader]: rowStreamType, [acceptLeavesHeader]: leafStreamType }),
         },
-        timeoutMs: 0,
         connectTimeoutMs,
-        signal: patience.signal,
-        onSign: () => patience.heard(),
         responseBytesMax,
       })
       .then(
@@ -144,7 +141,9 @@ export class CopyFetcher {
   async *#verifiedBody(request: ServedRequest): AsyncGenerator<Uint8Array> {
     const { clock, digest, silenceMsMax } = this.#ports;
     yield* unlessSilent(clock, silenceMsMax, checkedBody(digest, request));
-    if (request.trailers()["content-digest"] === undefined) throw new Error("the copy has no digest");
+    // A proxy may drop the trailer. Unlike a bbolt image, a stream has checksums of its own.
+    const isStream = [rowStreamType, leafStreamType].includes(request.headers["content-type"] ?? "");
+    if (!isStream && request.trailers()["content-digest"] === undefined) throw new Error("the copy has no digest");
   }
 }
 

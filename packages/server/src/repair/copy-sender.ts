@@ -105,7 +105,7 @@ export class CopySender {
         });
         const { headers, body, trailers } = withDigest(digest, patience.during(pieces));
         patience.begin();
-        const response = await network.post({
+        const response = await patience.post(network, {
           url: to.peerUrls[this.#failures % to.peerUrls.length] + copyPath,
           method: "POST",
           headers: {
@@ -120,9 +120,6 @@ export class CopySender {
           },
           body,
           trailers,
-          timeoutMs: 0,
-          signal: patience.signal,
-          onSign: () => patience.heard(),
           responseBytesMax,
         });
         if (response.status !== Status.done) throw new Error(describeResponse(response));

@@ -35,6 +35,17 @@ test.each([
     [200, "a", true, 2],
   ],
   ["the wish to close", `${ok}Connection: close\r\nContent-Length: 1\r\n\r\na`, [200, "a", false, 0]],
+  ["the same length twice", `${ok}Content-Length: 1\r\nContent-Length: 1, 1\r\n\r\na`, [200, "a", true, 0]],
+  [
+    "the wish to close in the first of two headers",
+    `${ok}Connection: close\r\nConnection: x\r\nContent-Length: 1\r\n\r\na`,
+    [200, "a", false, 0],
+  ],
+  [
+    "chunks and a length",
+    `${ok}Content-Length: 9\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n\r\n`,
+    [200, "a", false, 0],
+  ],
   ["HTTP/1.0", "HTTP/1.0 400 Bad Request\r\nContent-Length: 1\r\n\r\na", [400, "a", false, 0]],
 ])("a response with %s ends with its last byte", (_name, text, result) => {
   expect(read(text)).toEqual(result);
@@ -44,6 +55,14 @@ test("a body without a length ends with its connection", () => {
   expect(read(`${ok}\r\nab`)).toBeUndefined();
   expect(read(`${ok}\r\nab`, { closes: true })).toEqual([200, "ab", false, 0]);
 });
+
+test.each(["x-chunked", "chunked\r\nTransfer-Encoding: gzip"])(
+  "so does one with the coding %j, whatever its length",
+  (coding) => {
+    const text = `${ok}Content-Length: 1\r\nTransfer-Encoding: ${coding}\r\n\r\nab`;
+    expect(read(text, { closes: true })).toEqual([200, "ab", false, 0]);
+  },
+);
 
 test.each([ok, `${ok}Content-Length: 3\r\n\r\nab`, `${chunked}1\r\na\r\n`])("%j is no response", (text) => {
   expect(read(text, { closes: true })).toBeUndefined();
@@ -57,6 +76,11 @@ test("bytes behind a response spoil the connection", () => {
 
 test.each([
   [`${ok}Content-Length: -1\r\n\r\n`, "not a number"],
+  [`${ok}Content-Length: 2\r\nContent-Length: 1\r\n\r\nab`, "different values"],
+  [`${ok}Content-Length: 1, 2\r\n\r\nab`, "different values"],
+  [`${ok}Content-Length:\r\n\r\n`, "not a number"],
+  [`${ok}Content-Length 1\r\n\r\n`, "has no name"],
+  ["HTTP/1.1 101 Switching Protocols\r\n\r\n", "not requested"],
   [`${ok}Content-Length: 3\r\n\r\nabc`, "exceeds 2 bytes"],
   [`${chunked}3\r\nabc`, "exceeds 2 bytes"],
   [`${chunked}x\r\n`, "chunked encoding"],

@@ -1,14 +1,15 @@
 /** Reads one HTTP/1.1 response with its whole body. Source: RFC 9112, 6.3. */
 
 import type { PostRequest, PostResponse } from "../../env.js";
-import { ChunkedBody, readHead, type StreamHead } from "./peer-stream.js";
+import { ChunkedBody } from "./peer-stream.js";
+import { HeadReader, type ResponseHead } from "./response-head.js";
 
 export class ResponseReader {
   /** Whether the connection can carry another request. It is known once the response is complete. */
   allowsAnother = false;
   readonly #request: Pick<PostRequest, "onSign" | "responseBytesMax">;
-  #unread: Buffer | undefined;
-  #head: StreamHead | undefined;
+  readonly #headReader: HeadReader;
+  #head: ResponseHead | undefined;
   /** Undefined if the body comes in chunks, or ends with the connection. */
   #lengthBytes: number | undefined;
   #chunked: ChunkedBody | undefined;
@@ -19,6 +20,7 @@ export class ResponseReader {
 
   constructor(request: Pick<PostRequest, "onSign" | "responseBytesMax">) {
     this.#request = request;
+    this.#headReader = new HeadReader(request.onSign);
   }
 
   /** Returns the response once it is complete. Throws if it is malformed or too long. */
@@ -45,32 +47,14 @@ export class ResponseReader {
 
   /** Returns what follows the head of the final response. */
   #readHead(received: Buffer): Buffer | undefined {
-    let bytes = this.#unread === undefined ? received : Buffer.concat([this.#unread, received]);
-    for (let head = readHead(bytes); head !== undefined; head = readHead(bytes)) {
-      const isVersion11 = bytes.toString("latin1", 0, 8) === "HTTP/1.1";
-      bytes = bytes.subarray(head.size);
-      if (head.status >= 200) {
-        this.allowsAnother = isVersion11 && !/\bclose\b/i.test(head.headers["connection"] ?? "");
-        this.#begin(head);
-        return bytes;
-      }
-      this.#request.onSign?.();
-    }
-    this.#unread = bytes;
-    return undefined;
-  }
-
-  #begin(head: StreamHead): void {
-    this.#head = head;
-    const length = head.headers["content-length"];
-    if (head.status === 204 || head.status === 304) {
-      this.#lengthBytes = 0;
-    } else if (/\bchunked$/i.test(head.headers["transfer-encoding"] ?? "")) {
-      this.#chunked = new ChunkedBody((piece) => this.#add(piece));
-    } else if (length !== undefined) {
-      if (!/^\d{1,15}$/.test(length)) throw new Error("the response's content-length is not a number");
-      this.#lengthBytes = Number(length);
-    }
+    const read = this.#headReader.push(received);
+    if (read === undefined) return undefined;
+    const { framing, isPersistent } = read.head;
+    this.#head = read.head;
+    this.allowsAnother = isPersistent;
+    if (framing === "chunked") this.#chunked = new ChunkedBody((piece) => this.#add(piece));
+    else if (framing !== "close") this.#lengthBytes = framing;
+    return read.rest;
   }
 
   #add(piece: Uint8Array): void {

@@ -4,7 +4,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { createServer as createTlsServer } from "node:tls";
 import { expect, test, vi } from "vitest";
 import { freePort } from "../../../../../harness/ports.js";
-import type { Network, PeerStream, ServedBody, ServedRequest } from "../../env.js";
+import type { Network, PeerStream, PostRequest, ServedBody, ServedRequest } from "../../env.js";
+import { directOption, Patience, requestIdHeader } from "../../peers/silence.js";
+import { FakeClock } from "../../peers/testing/fake-clock.js";
 import { issueCertificate } from "../security/issue-certificate.js";
 import { createNetwork, type PeerTls } from "./peer-http.js";
 import { limitConnecting } from "./peer-posts.js";
@@ -429,4 +431,66 @@ test("a peer's refusal of our certificate is reported in Go's words", async () =
   } finally {
     await listener.close();
   }
+});
+
+test("a stream begins behind interim responses, and not with two different lengths", async () => {
+  await withPeer(`HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n${streamHead}`, async (url) => {
+    const stream = await open(createNetwork(), url);
+    const first = await new Promise<Uint8Array>((resolve) => stream.start(resolve, () => {}));
+    expect([stream.status, Buffer.from(first).toString()]).toEqual([200, "abc"]);
+    stream.close();
+  });
+  await withPeer("HTTP/1.1 200 OK\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n", async (url) => {
+    await expect(open(createNetwork(), url)).rejects.toThrow("different values of content-length");
+  });
+});
+
+test.each([
+  ["directly", `HTTP/1.1\r\n${requestIdHeader}: 1\r\nConnection: ${directOption}, close`, 102],
+  ["directly from an earlier release", "HTTP/1.1\r\nConnection: close", 102],
+  ["through a proxy", `HTTP/1.1\r\n${requestIdHeader}: 1\r\nConnection: close`, 204],
+  ["over HTTP/1.0", "HTTP/1.0", 204],
+])("the first response to a long request that comes %s", async (_name, head, status) => {
+  const serve = (request: ServedRequest): void => {
+    request.showLife?.();
+    request.respond(204, {}, "");
+  };
+  await withServer(serve, async (port) => {
+    const socket = connect(port, "127.0.0.1");
+    socket.write(`POST / ${head}\r\nHost: a\r\n\r\n`);
+    expect((await sentUntilClosed(socket)).slice(0, 12)).toBe(`HTTP/1.1 ${status}`);
+  });
+});
+
+test("a sender behind a proxy waits for as long as the receiver says that it works on the request", async () => {
+  const requests: ServedRequest[] = [];
+  const serve = (request: ServedRequest): void => {
+    requests.push(request);
+    request.showLife?.();
+  };
+  await withServer(serve, async (port, network) => {
+    const clock = new FakeClock();
+    const statuses: number[] = [];
+    // This proxy drops the Connection header, and never passes the response to the POST on.
+    const post = async ({ headers: { connection: _, ...headers }, ...request }: PostRequest) => {
+      const response = await network.post({ ...request, headers, timeoutMs: 0 });
+      if (request.method === "POST") await once(request.signal, "abort");
+      statuses.push(response.status);
+      return response;
+    };
+    const patience = new Patience(clock, { silenceMsMax: 5000, bytesPerMsMin: 1 });
+    patience.begin();
+    const request = { url: `http://127.0.0.1:${port}`, method: "POST", headers: {}, responseBytesMax: 0 } as const;
+    const posted = patience.post({ post }, request).catch(() => {});
+    await vi.waitUntil(() => requests.length === 1, { timeout: 60_000, interval: 1 });
+    for (let count = 1; count <= 3; count++) {
+      await clock.advance(5000);
+      await vi.waitUntil(() => statuses.length === count, { timeout: 60_000, interval: 1 });
+    }
+    expect([statuses, patience.signal.aborted]).toEqual([[202, 202, 202], false]);
+    requests[0]?.respond(204, {}, "");
+    await clock.advance(5000);
+    await posted;
+    expect([statuses[3], String(patience.signal.reason)]).toEqual([404, "SilenceError: nothing moved for 5000 ms"]);
+  });
 });

@@ -21,8 +21,10 @@ import type { ClientLimit } from "../../refusal.js";
 import { handshakeFault } from "../../tls/handshake-faults.js";
 import { ChunkWriter } from "./chunk-writer.js";
 import { limitConnecting, PeerPosts, placeOf } from "./peer-posts.js";
-import { connectTo, headBytesMax, openStream } from "./peer-stream.js";
+import { connectTo, openStream } from "./peer-stream.js";
 import { bindUrl, isOverTls } from "./ports.js";
+import { headBytesMax } from "./response-head.js";
+import { SignsOfLife } from "./signs-of-life.js";
 
 /** Certificates of the two roles; asked for at each connection, so that they can be rotated. */
 export interface PeerTls {
@@ -87,7 +89,7 @@ function limited(
 function served(
   incoming: http.IncomingMessage,
   response: http.ServerResponse,
-  onLimit: PeerLimitListener,
+  { onLimit, signs }: { readonly onLimit: PeerLimitListener; readonly signs: SignsOfLife },
 ): ServedRequest {
   // A socket that is destroyed has no address any more.
   const address = incoming.socket.remoteAddress ?? "";
@@ -98,7 +100,7 @@ function served(
     remoteAddress: canonicalAddress(address),
     body: () => incoming,
     trailers: () => flatten(incoming.trailers),
-    showLife: () => response.writeProcessing(),
+    showLife: () => signs.show(incoming, response),
     reportLimit: (limit) => onLimit(limit, address),
     respond(status, headers, body) {
       response.writeHead(status, headers);
@@ -186,10 +188,11 @@ function servePort(
     onLimit,
   }: { readonly tls: PeerTls | undefined; readonly limits: ConnectionLimits; readonly onLimit: PeerLimitListener },
 ): Listener {
+  const signs = new SignsOfLife();
   const serve: Handler = serializePipelined(
     (incoming, response) => {
       response.socket?.setNoDelay(true);
-      handler(served(incoming, response, onLimit));
+      if (!signs.handle(incoming, response)) handler(served(incoming, response, { onLimit, signs }));
     },
     (socket) => onLimit("pipelined-requests", socket.remoteAddress ?? ""),
   );

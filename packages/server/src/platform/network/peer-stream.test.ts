@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { ChunkedBody, readHead } from "./peer-stream.js";
+import { ChunkedBody } from "./peer-stream.js";
+import { readHead } from "./response-head.js";
 
 const latin1 = (text: string): Buffer => Buffer.from(text, "latin1");
 
@@ -40,7 +41,12 @@ test("the head of an answer is read once it is whole", () => {
   const text = "HTTP/1.1 200 OK\r\nX-Server-Version: 3.7.0\r\nTransfer-Encoding: chunked\r\n\r\n";
   for (let size = 0; size < text.length; size++) expect(readHead(latin1(text.slice(0, size)))).toBeUndefined();
   const headers = { "x-server-version": "3.7.0", "transfer-encoding": "chunked" };
-  expect(readHead(latin1(`${text}rest`))).toEqual({ status: 200, headers, size: text.length });
+  expect(readHead(latin1(`${text}rest`))).toMatchObject({
+    status: 200,
+    headers,
+    framing: "chunked",
+    size: text.length,
+  });
   expect(readHead(latin1("HTTP/1.0 410 Gone\r\n\r\n"))?.status).toBe(410);
 });
 
@@ -53,4 +59,9 @@ test("what is no answer, or too long, is refused", () => {
   ]) {
     expect(() => readHead(latin1(text)), text.slice(0, 20)).toThrow();
   }
+});
+
+test("the values of a repeated header are joined, and a folded line continues its header", () => {
+  const lines = ["HTTP/1.1 200 OK", "A: 1", "B: x", "a: 2,", "\t3", "B: x", "Constructor: c", "", ""];
+  expect(readHead(latin1(lines.join("\r\n")))?.headers).toEqual({ a: "1, 2, 3", b: "x", constructor: "c" });
 });

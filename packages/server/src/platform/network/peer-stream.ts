@@ -13,6 +13,7 @@ import type { Socket } from "node:net";
 import { type DialTls, dial } from "@etcd-ts/grpc/internal";
 import type { PeerStream } from "../../env.js";
 import { asOwnIteration } from "../clock.js";
+import { HeadReader, type ResponseHead } from "./response-head.js";
 
 /** Where and how to connect. */
 export interface StreamPlace {
@@ -23,19 +24,12 @@ export interface StreamPlace {
   readonly socketPath?: string | undefined;
 }
 
-export interface StreamHead {
-  readonly status: number;
-  /** Lower-case names. */
-  readonly headers: Readonly<Record<string, string>>;
-}
-
 /** A connection, and who gets the bytes that come over it. They are the receiver's. */
 export interface PeerConnection {
   readonly socket: Socket;
   onData: (bytes: Uint8Array) => void;
 }
 
-export const headBytesMax: number = 16 * 1024;
 /** Most connections are refused, or carry only small messages. */
 const firstSlabBytes = 64 * 1024;
 const slabBytes = 1 << 20;
@@ -95,19 +89,17 @@ export function openStream(
     socket.write(`GET ${url.pathname}${url.search} HTTP/1.1\r\n${lines.join("")}\r\n`, "latin1");
   });
   return new Promise((resolve, reject) => {
-    let received: Uint8Array = new Uint8Array(0);
+    const reader = new HeadReader();
     const fail = (error?: Error): void => {
       reject(error ?? new Error("the connection was closed before a response"));
       socket.destroy();
     };
     connection.onData = (chunk) => {
-      const joined = Buffer.concat([received, chunk]);
-      received = joined;
       try {
-        const head = readHead(joined);
-        if (head === undefined) return;
+        const read = reader.push(Buffer.from(chunk));
+        if (read === undefined) return;
         socket.off("close", fail);
-        resolve(streamOf(connection, head, joined.subarray(head.size)));
+        resolve(streamOf(connection, read.head, read.rest));
       } catch (error) {
         fail(error as Error);
       }
@@ -119,25 +111,11 @@ export function openStream(
   });
 }
 
-/** The head of a response and its size in bytes; undefined while it is not all here. Throws when it is none. */
-export function readHead(bytes: Buffer): (StreamHead & { readonly size: number }) | undefined {
-  const end = bytes.indexOf("\r\n\r\n");
-  const [first = "", ...lines] = bytes.toString("latin1", 0, end < 0 ? bytes.length : end).split("\r\n");
-  if (!"HTTP/1.".startsWith(first.slice(0, 7))) throw new Error("the response is not HTTP/1.1");
-  if (bytes.length > headBytesMax && (end < 0 || end > headBytesMax))
-    throw new Error("the head of the response is too long");
-  if (end < 0) return undefined;
-  const status = Number(/^HTTP\/1\.[01] (\d{3})(?: |$)/.exec(first)?.[1]);
-  if (Number.isNaN(status)) throw new Error("the response has no status");
-  const headers: Record<string, string> = {};
-  for (const line of lines) {
-    const colon = line.indexOf(":");
-    if (colon > 0) headers[line.slice(0, colon).toLowerCase()] = line.slice(colon + 1).trim();
-  }
-  return { status, headers, size: end + 4 };
-}
-
-function streamOf(connection: PeerConnection, { status, headers }: StreamHead, first: Uint8Array): PeerStream {
+function streamOf(
+  connection: PeerConnection,
+  { status, headers, framing }: ResponseHead,
+  first: Uint8Array,
+): PeerStream {
   const { socket } = connection;
   let isClosed = false;
   const close = (): void => {
@@ -152,7 +130,7 @@ function streamOf(connection: PeerConnection, { status, headers }: StreamHead, f
     status,
     headers,
     start(onData, onEnd) {
-      const isChunked = /\bchunked$/i.test(headers["transfer-encoding"] ?? "");
+      const isChunked = framing === "chunked";
       // Whoever closes the stream hears nothing more of it, though more has come.
       const take = (piece: Uint8Array): void => {
         if (!isClosed) onData(piece);
