@@ -88,6 +88,16 @@ test("while nothing is applied and all is well, a peer is asked every fourth tim
   expect(asked).toEqual([1, 1]);
 });
 
+test("a Go peer is asked every time, so that it does not close the connection", async () => {
+  const { clock, network } = setup();
+  for (let round = 1; round <= 3; round++) {
+    await clock.advance(probeIntervalMs);
+    expect(network.posts).toHaveLength(round);
+    network.posts.at(-1)!.respond(200, answer(clock.wallTime()));
+    await settle();
+  }
+});
+
 test("a peer that says what it has applied is known to be behind; Go's do not say", async () => {
   const { clock, metrics, probed } = setup();
   const answers = [probeResponse(clock.wallTime(), 93), probeResponse(clock.wallTime(), 103), `{"OK":true}`];

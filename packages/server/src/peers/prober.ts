@@ -94,7 +94,9 @@ export class Prober {
     metrics.entriesBehind = applied === undefined ? null : appliedIndex() - applied;
     const driftMs = theirTime === undefined ? 0 : clock.wallTime() - theirTime - roundTripMs / 2;
     if (Math.abs(driftMs) <= clockDriftMsMax) {
-      this.#restedRounds = metrics.entriesBehind ? undefined : 0;
+      // Go etcd reports no index. It closes a connection that is idle for ten seconds, and once the certificates have
+      // expired, this member could not open another one for its renewals.
+      this.#restedRounds = metrics.entriesBehind === 0 ? 0 : undefined;
       this.#loggedAt.delete("drift");
       return;
     }

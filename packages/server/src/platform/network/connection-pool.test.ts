@@ -233,10 +233,12 @@ test.each(["theirs", "ours"])(
     };
     await served(1, "probes");
     peer.expired = expired;
-    expect(await served(1, "leases")).toBe(0);
+    // A request that was sent before the refusal came is lost.
+    expect(await served(1, "leases")).toBe(expired === "ours" ? 0 : 1);
     expect([await served(1, "leases"), await served(1, "probes")]).toEqual([1, 1]);
-    // The further connections that a burst opens are refused, which must not close the one that works.
-    expect(await served(3, "leases")).toBeGreaterThan(0);
+    const burst = request(300, { group: "leases" });
+    await clock.advance(4000);
+    expect([succeeded(burst), connections.length]).toEqual([expired === "ours" ? 297 : 300, 5]);
     expect([await served(1, "probes"), connections[0].isOpen]).toEqual([1, true]);
     peer.expired = undefined;
     expect(await served(10, "leases")).toBe(10);
@@ -244,3 +246,16 @@ test.each(["theirs", "ours"])(
     expect([await served(1, "probes"), connections.length]).toEqual([1, opened + 1]);
   },
 );
+
+test("the requests that wait for the last working connection fail when it breaks", async () => {
+  const { peer, clock, connections, request } = setup({ delayMs: 500 });
+  request(1);
+  await clock.advance(600);
+  peer.expired = "theirs";
+  const results = request(3, { group: "b" });
+  await clock.advance(100);
+  expect(results).toEqual([]);
+  connections[0].close();
+  await clock.advance(10);
+  expect(results.map(({ result }) => result)).toEqual(["closed", "refused", "refused"]);
+});

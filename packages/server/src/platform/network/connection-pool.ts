@@ -20,6 +20,11 @@ export const poolLimits = {
    * status 408 and a warning, and a request that was sent just then would fail.
    */
   unusedMs: 5000,
+  /**
+   * After TLS has refused a connection, only one is tried in this time while another still works. The handshakes would take
+   * the CPU time that the requests need. A member notices a new certificate within the same time.
+   */
+  refusedMs: 1000,
   /** A group opens this many connections without any sign that the peer responds. */
   initialConnections: 6,
   /** Of one group. Further requests wait. Source: etcd timeout_transport.go MaxIdleConnsPerHost. */
@@ -91,8 +96,10 @@ interface Link<C, Result> {
 /** What the groups of a pool have in common. */
 interface Groups<C extends Connection, Result> {
   readonly all: Map<string, Group<C, Result>>;
-  /** True from when a connection was refused until a new one has responded. */
-  areRefused: boolean;
+  /** When a connection was last refused, or tried again after that. It is undefined once a new one has responded. */
+  refusedAtMs: number | undefined;
+  /** Whether new connections are refused, and the requests can wait for one that has responded. */
+  areSharing(): boolean;
   /** Gives the requests that wait a connection, or opens one. */
   serve(): void;
 }
@@ -100,7 +107,13 @@ interface Groups<C extends Connection, Result> {
 export class ConnectionPool<C extends Connection, Result> {
   readonly #clock: PoolClock;
   readonly #groups = new Map<string, Group<C, Result>>();
-  readonly #common: Groups<C, Result> = { all: this.#groups, areRefused: false, serve: () => this.#serve() };
+  readonly #common: Groups<C, Result> = {
+    all: this.#groups,
+    refusedAtMs: undefined,
+    areSharing: () =>
+      this.#common.refusedAtMs !== undefined && [...this.#groups.values()].some((group) => group.hasWorkingConnection),
+    serve: () => this.#serve(),
+  };
 
   constructor(clock: PoolClock) {
     this.#clock = clock;
@@ -126,7 +139,10 @@ export class ConnectionPool<C extends Connection, Result> {
 
   /** The group with the fewest handshakes goes first. */
   #serve(): void {
-    if (this.#common.areRefused) for (const group of this.#groups.values()) group.takeIdleOfOthers();
+    const { refusedAtMs = 0, areSharing } = this.#common;
+    const isSharing = areSharing();
+    if (isSharing) for (const group of this.#groups.values()) group.takeIdleOfOthers();
+    if (isSharing && this.#clock.now() - refusedAtMs < poolLimits.refusedMs) return;
     for (;;) {
       let handshakes = 0;
       let next: Group<C, Result> | undefined;
@@ -135,7 +151,9 @@ export class ConnectionPool<C extends Connection, Result> {
         if (group.needsConnection && group.handshakes < (next?.handshakes ?? Number.POSITIVE_INFINITY)) next = group;
       }
       if (next === undefined || handshakes >= poolLimits.handshakes) return;
+      if (isSharing) this.#common.refusedAtMs = this.#clock.now();
       next.connect();
+      if (isSharing) return;
     }
   }
 }
@@ -173,6 +191,10 @@ class Group<C extends Connection, Result> {
   get isEmpty(): boolean {
     const isBusy = this.#links.size > this.#idle.length || this.#waiting.size + this.#connecting.size > 0;
     return !isBusy && !this.#idle.some(({ connection }) => connection.isUsable());
+  }
+
+  get hasWorkingConnection(): boolean {
+    return [...this.#links].some(({ connection, isNew, isSuspect }) => !isNew && !isSuspect && connection.isUsable());
   }
 
   get needsConnection(): boolean {
@@ -241,7 +263,7 @@ class Group<C extends Connection, Result> {
     const timer = this.#clock.setTimer(poolLimits.handshakeMs, () => connection.close());
     const ended = (handle: () => void): void => {
       timer.cancel();
-      this.#groups.areRefused ||= connection.wasRefused === true;
+      if (connection.wasRefused === true) this.#groups.refusedAtMs = this.#clock.now();
       if (this.#connecting.delete(connection)) handle();
       this.#dispatch();
     };
@@ -278,9 +300,7 @@ class Group<C extends Connection, Result> {
       if (job !== undefined) return this.#send(link, job);
       this.#trial = undefined;
     }
-    // It may still be refused, so the connections that have responded go first.
-    if (this.#groups.areRefused) this.#idle.unshift(link);
-    else this.#idle.push(link);
+    this.#idle.push(link);
     link.unusedTimer = this.#clock.setTimer(poolLimits.unusedMs, () => {
       this.#idle = this.#idle.filter((other) => other !== link);
       this.#drop(link);
@@ -296,6 +316,7 @@ class Group<C extends Connection, Result> {
       return;
     }
     this.#credit = 0;
+    if (this.#groups.areSharing()) return;
     const failed = this.#links.size > this.#suspects ? [] : [...this.#repeats, ...this.#waiting];
     const oldest = first(this.#repeats) ?? first(this.#waiting);
     for (const job of failed.length === 0 && oldest !== undefined ? [oldest] : failed) this.#fail(job, error);
@@ -354,7 +375,7 @@ class Group<C extends Connection, Result> {
     response: { result: Result; sentAtMs: number; idleMs: number },
   ): void {
     link.heardAtMs = this.#clock.now();
-    if (link.isNew) this.#groups.areRefused = false;
+    if (link.isNew) this.#groups.refusedAtMs = undefined;
     link.isNew = false;
     this.#setSuspect(link, false);
     this.#earnCredit(link.heardAtMs - response.sentAtMs, this.#idleMs() - response.idleMs);
@@ -406,7 +427,7 @@ class Group<C extends Connection, Result> {
 
   /** Otherwise each of the idle connections might fail a request of its own. */
   #broke(link: Link<C, Result>, job: Job<C, Result>, error: unknown): void {
-    if (link.connection.wasRefused === true) this.#groups.areRefused = true;
+    if (link.connection.wasRefused === true) this.#groups.refusedAtMs = this.#clock.now();
     else if (this.#links.has(link)) this.closeIdle();
     this.#drop(link);
     if (job.links.size === 0) this.#fail(job, error);
