@@ -374,7 +374,8 @@ export class WatchHub {
     const compacted = this.#source.compactRevision();
     let lo: number | undefined;
     for (const watcher of this.#queue.round) {
-      if (watcher.minRevision < (this.#recent?.has(watcher) === true ? this.#oldestRevision() : compacted)) {
+      const oldest = this.#recent?.has(watcher) === true ? this.#oldestRevision() : compacted;
+      if (watcher.minRevision < oldest) {
         this.#leaveQueue(watcher);
         this.#recent?.delete(watcher);
         watcher.state = "compacted";

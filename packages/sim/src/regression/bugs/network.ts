@@ -18,7 +18,7 @@ export const networkBugs: readonly Bug[] = [
     name: "silent-receiver-awaited",
     history: "our own: a snapshot on a connection that had gone silent was waited for, and its follower got no other",
     file: "server/src/peers/silence.ts",
-    find: "this.#timer = setSilenceTimer(this.#clock, limitMs, () => this.#controller.abort(new SilenceError(limitMs)));",
+    find: "else this.#controller.abort(new SilenceError(limitMs));",
     replace: "",
     unitTest: "sim/src/snapshots.test.ts",
     replay: undefined,

@@ -32,8 +32,8 @@ export const watchBugs: readonly Bug[] = [
     name: "compacted-watcher-silent",
     history: "etcd 17529: a watcher that compaction has passed is not notified",
     file: "store/src/watch/watch-hub.ts",
-    find: "if (watcher.minRevision < compacted) {",
-    replace: "if (watcher.minRevision < compacted && ((watcher.minRevision = compacted), false)) {",
+    find: "if (watcher.minRevision < oldest) {",
+    replace: "if (watcher.minRevision < oldest && ((watcher.minRevision = compacted), false)) {",
     replay: { seed: 1, overrides: { ...slowWatchers } },
   },
   {
