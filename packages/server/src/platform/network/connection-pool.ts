@@ -3,6 +3,9 @@
  *
  * A TLS handshake costs as much as many requests. So a request that finds no idle connection takes the next one that
  * becomes free, and the pool grows only while that shortens the wait. See docs/internals/peer-protocol.md.
+ *
+ * Certificates are checked only when a connection is opened. While new ones are refused, the open ones cannot be replaced,
+ * so all groups share them.
  */
 
 import type { Clock, PostRequest, Timer } from "../../env.js";
@@ -17,6 +20,11 @@ export const poolLimits = {
    * status 408 and a warning, and a request that was sent just then would fail.
    */
   unusedMs: 5000,
+  /**
+   * After TLS has refused a connection, only one is tried in this time while another still works. The handshakes would take
+   * the CPU time that the requests need. A member notices a new certificate within the same time.
+   */
+  refusedMs: 1000,
   /** A group opens this many connections without any sign that the peer responds. */
   initialConnections: 6,
   /** Of one group. Further requests wait. Source: etcd timeout_transport.go MaxIdleConnsPerHost. */
@@ -44,6 +52,8 @@ export interface PoolClock extends Pick<Clock, "now" | "setTimer"> {
 export interface Connection {
   /** Settles when the handshake has ended. */
   readonly ready: Promise<void>;
+  /** Whether TLS has ended it before any response, as it does once a certificate has expired. */
+  readonly wasRefused?: boolean;
   /** Whether it can carry another request. */
   isUsable(): boolean;
   /** Fails the handshake or the request that is under way. */
@@ -74,6 +84,8 @@ interface Link<C, Result> {
   readonly connection: C;
   /** When its handshake ended or its last response came. */
   heardAtMs: number;
+  /** It has had no response yet. */
+  isNew: boolean;
   /** It may be dead, so it does not count among the group's connections. */
   isSuspect: boolean;
   job: Job<C, Result> | undefined;
@@ -81,9 +93,27 @@ interface Link<C, Result> {
   unusedTimer?: Timer;
 }
 
+/** What the groups of a pool have in common. */
+interface Groups<C extends Connection, Result> {
+  readonly all: Map<string, Group<C, Result>>;
+  /** When a connection was last refused, or tried again after that. It is undefined once a new one has responded. */
+  refusedAtMs: number | undefined;
+  /** Whether new connections are refused, and the requests can wait for one that has responded. */
+  areSharing(): boolean;
+  /** Gives the requests that wait a connection, or opens one. */
+  serve(): void;
+}
+
 export class ConnectionPool<C extends Connection, Result> {
   readonly #clock: PoolClock;
   readonly #groups = new Map<string, Group<C, Result>>();
+  readonly #common: Groups<C, Result> = {
+    all: this.#groups,
+    refusedAtMs: undefined,
+    areSharing: () =>
+      this.#common.refusedAtMs !== undefined && [...this.#groups.values()].some((group) => group.hasWorkingConnection),
+    serve: () => this.#serve(),
+  };
 
   constructor(clock: PoolClock) {
     this.#clock = clock;
@@ -97,7 +127,7 @@ export class ConnectionPool<C extends Connection, Result> {
   request(request: PoolRequest<C, Result>): Promise<Result> {
     let group = this.#groups.get(request.group);
     if (group === undefined) {
-      group = new Group(this.#clock, () => this.#grow());
+      group = new Group(this.#clock, this.#common);
       this.#groups.set(request.group, group);
     }
     return group.request(request);
@@ -108,7 +138,11 @@ export class ConnectionPool<C extends Connection, Result> {
   }
 
   /** The group with the fewest handshakes goes first. */
-  #grow(): void {
+  #serve(): void {
+    const { refusedAtMs = 0, areSharing } = this.#common;
+    const isSharing = areSharing();
+    if (isSharing) for (const group of this.#groups.values()) group.takeIdleOfOthers();
+    if (isSharing && this.#clock.now() - refusedAtMs < poolLimits.refusedMs) return;
     for (;;) {
       let handshakes = 0;
       let next: Group<C, Result> | undefined;
@@ -117,14 +151,16 @@ export class ConnectionPool<C extends Connection, Result> {
         if (group.needsConnection && group.handshakes < (next?.handshakes ?? Number.POSITIVE_INFINITY)) next = group;
       }
       if (next === undefined || handshakes >= poolLimits.handshakes) return;
+      if (isSharing) this.#common.refusedAtMs = this.#clock.now();
       next.connect();
+      if (isSharing) return;
     }
   }
 }
 
 class Group<C extends Connection, Result> {
   readonly #clock: PoolClock;
-  readonly #grow: () => void;
+  readonly #groups: Groups<C, Result>;
   readonly #links = new Set<Link<C, Result>>();
   readonly #connecting = new Set<C>();
   /** The last is used first, so that the peer closes those that are not needed. */
@@ -143,9 +179,9 @@ class Group<C extends Connection, Result> {
   /** When no request waited, or the fastest response was forgotten, whichever was later. */
   #backlogSinceMs = 0;
 
-  constructor(clock: PoolClock, grow: () => void) {
+  constructor(clock: PoolClock, groups: Groups<C, Result>) {
     this.#clock = clock;
-    this.#grow = grow;
+    this.#groups = groups;
   }
 
   get handshakes(): number {
@@ -155,6 +191,10 @@ class Group<C extends Connection, Result> {
   get isEmpty(): boolean {
     const isBusy = this.#links.size > this.#idle.length || this.#waiting.size + this.#connecting.size > 0;
     return !isBusy && !this.#idle.some(({ connection }) => connection.isUsable());
+  }
+
+  get hasWorkingConnection(): boolean {
+    return [...this.#links].some(({ connection, isNew, isSuspect }) => !isNew && !isSuspect && connection.isUsable());
   }
 
   get needsConnection(): boolean {
@@ -223,6 +263,7 @@ class Group<C extends Connection, Result> {
     const timer = this.#clock.setTimer(poolLimits.handshakeMs, () => connection.close());
     const ended = (handle: () => void): void => {
       timer.cancel();
+      if (connection.wasRefused === true) this.#groups.refusedAtMs = this.#clock.now();
       if (this.#connecting.delete(connection)) handle();
       this.#dispatch();
     };
@@ -236,8 +277,23 @@ class Group<C extends Connection, Result> {
     for (const link of this.#idle.splice(0)) this.#drop(link);
   }
 
+  /** Sends the requests that wait over idle connections of other groups, which then belong to this one. */
+  takeIdleOfOthers(): void {
+    for (const other of this.#groups.all.values()) {
+      for (const link of other.#idle.filter(({ connection, isNew }) => !isNew && connection.isUsable())) {
+        const job = first(this.#repeats) ?? first(this.#waiting);
+        if (job === undefined) return;
+        other.#idle.splice(other.#idle.indexOf(link), 1);
+        other.#links.delete(link);
+        this.#links.add(link);
+        this.#send(link, job);
+      }
+    }
+  }
+
   #connected(connection: C): void {
-    const link: Link<C, Result> = { connection, heardAtMs: this.#clock.now(), isSuspect: false, job: undefined };
+    const heardAtMs = this.#clock.now();
+    const link: Link<C, Result> = { connection, heardAtMs, isNew: true, isSuspect: false, job: undefined };
     this.#links.add(link);
     if (connection === this.#trial) {
       const job = first(this.#overdue);
@@ -260,6 +316,7 @@ class Group<C extends Connection, Result> {
       return;
     }
     this.#credit = 0;
+    if (this.#groups.areSharing()) return;
     const failed = this.#links.size > this.#suspects ? [] : [...this.#repeats, ...this.#waiting];
     const oldest = first(this.#repeats) ?? first(this.#waiting);
     for (const job of failed.length === 0 && oldest !== undefined ? [oldest] : failed) this.#fail(job, error);
@@ -274,7 +331,7 @@ class Group<C extends Connection, Result> {
       if (link.connection.isUsable()) this.#send(link, job);
       else this.#drop(link);
     }
-    this.#grow();
+    this.#groups.serve();
   }
 
   #send(link: Link<C, Result>, job: Job<C, Result>): void {
@@ -308,7 +365,7 @@ class Group<C extends Connection, Result> {
     if (repeatAfterMs === undefined) return;
     job.repeatTimer = this.#clock.setTimer(repeatAfterMs, () => {
       this.#overdue.add(job);
-      this.#grow();
+      this.#groups.serve();
     });
   }
 
@@ -318,6 +375,8 @@ class Group<C extends Connection, Result> {
     response: { result: Result; sentAtMs: number; idleMs: number },
   ): void {
     link.heardAtMs = this.#clock.now();
+    if (link.isNew) this.#groups.refusedAtMs = undefined;
+    link.isNew = false;
     this.#setSuspect(link, false);
     this.#earnCredit(link.heardAtMs - response.sentAtMs, this.#idleMs() - response.idleMs);
     if (this.#links.has(link) && link.connection.isUsable()) this.#idle.push(link);
@@ -368,7 +427,8 @@ class Group<C extends Connection, Result> {
 
   /** Otherwise each of the idle connections might fail a request of its own. */
   #broke(link: Link<C, Result>, job: Job<C, Result>, error: unknown): void {
-    if (this.#links.has(link)) this.closeIdle();
+    if (link.connection.wasRefused === true) this.#groups.refusedAtMs = this.#clock.now();
+    else if (this.#links.has(link)) this.closeIdle();
     this.#drop(link);
     if (job.links.size === 0) this.#fail(job, error);
   }
