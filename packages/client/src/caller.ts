@@ -10,9 +10,18 @@ import { decodeCopy } from "./decode-copy.js";
 import { abortReason, Code, closedError, deadlineError } from "./errors.js";
 import { hedge } from "./hedge.js";
 import { isUnserved, MemberHealth } from "./member-health.js";
-import { attemptsMax, isTransient, mayRetry, outageWaitMs, retryDelayMs, usualTimeoutMs } from "./retry.js";
+import {
+  attemptsMax,
+  backoffMs,
+  isOverload,
+  isTransient,
+  mayRetry,
+  outageWaitMs,
+  retryDelayMs,
+  usualTimeoutMs,
+} from "./retry.js";
 import { keyHeader, RetryPositions } from "./retry-positions.js";
-import { Tokens } from "./tokens.js";
+import { hasFixedAuthRevision, Tokens } from "./tokens.js";
 import { isTraced, traced, tracedStream } from "./tracing.js";
 import type { CallReceiver, CancelSignal, ClientClock, Connection, ConnectionCall, Transport } from "./transport.js";
 import { judgeAttempt, type Sending, WriteAttempts } from "./write-attempts.js";
@@ -77,9 +86,7 @@ interface Received<Response> {
 }
 
 const requireLeaderEntry: readonly [string, string] = ["hasleader", "true"];
-/**
- * The most token renewals for one call. Permissions may change while it is in flight, but it must not retry forever.
- */
+/** The most times that one call replaces a token that the server does not know. */
 const renewalsMax = 3;
 /** The most new connections on which one call tries to get past a learner. */
 const redialsMax = 2;
@@ -114,6 +121,9 @@ export class Caller {
   readonly #tokens: Tokens;
   readonly #positions: RetryPositions | undefined;
   #busyCount = 0;
+  /** The logins in a row that overloaded members have refused, and the earliest time for the next one. */
+  #refusedLogins = 0;
+  #nextLoginAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: CallerOptions) {
     const { token, authenticate } = options;
@@ -124,7 +134,7 @@ export class Caller {
     this.#positions = options.retryWrites === true ? new RetryPositions(this.clock) : undefined;
     this.#tokens = new Tokens({
       token,
-      authenticate: authenticate === undefined ? undefined : () => authenticate(this),
+      authenticate: authenticate === undefined ? undefined : () => this.#logIn(authenticate),
     });
   }
 
@@ -215,7 +225,7 @@ export class Caller {
         } catch (thrown) {
           const failure = failureOf(thrown);
           const isRedialled = rules.endpoint === undefined && this.#leaveLearner(connection, failure.error);
-          await this.#prepareRetry({ ...failure, isRedialled }, state, carried);
+          await this.#prepareRetry({ ...failure, isRedialled, metadata }, state, carried);
         }
       }
     } catch (error) {
@@ -271,7 +281,7 @@ export class Caller {
     const request = { health, clock, timeoutMs: options.timeoutMs, send: sendTo };
     if (attempts === undefined) return hedge(first, request);
     const sentByMs = clock.now() + wire.sizeBytes / slowLinkBytesPerMs;
-    const maySend = (): boolean => attempts.maySend && clock.now() >= sentByMs;
+    const maySend = (): boolean => attempts.maySend && attempts.pauseMs === 0 && clock.now() >= sentByMs;
     return hedge(first, { ...request, maySend, judge: judgeAttempt });
   }
 
@@ -428,6 +438,21 @@ export class Caller {
     return remainingMs;
   }
 
+  /** All calls and streams share the pause after a refusal, so that together they do not log in more often than one would. */
+  async #logIn(authenticate: NonNullable<CallerOptions["authenticate"]>): Promise<string | undefined> {
+    const pauseMs = this.#nextLoginAtMs - this.clock.now();
+    if (pauseMs > 0) await this.sleep(pauseMs, undefined);
+    try {
+      const token = await authenticate(this);
+      this.#refusedLogins = 0;
+      return token;
+    } catch (error) {
+      if (isOverload(error))
+        this.#nextLoginAtMs = this.clock.now() + backoffMs(this.#refusedLogins++, this.clock.random());
+      throw error;
+    }
+  }
+
   /** Waits for a token, no longer than the call may take: others wait for it too. */
   async #renewToken(
     call: Pick<RetryState, "deadline" | "signal"> & Partial<Pick<RetryState, "outlastsOutage">>,
@@ -441,35 +466,42 @@ export class Caller {
         // The shared login has the client's timeout, which may be shorter than this call's.
         const hasTime = call.outlastsOutage === true && this.clock.now() + outageWaitMs < (call.deadline ?? 0);
         if (!hasTime || !isTransient(error)) throw error;
+        if (!isOverload(error)) await this.sleep(outageWaitMs, call.signal);
       }
-      await this.sleep(outageWaitMs, call.signal);
     }
   }
 
   /** Returns when the call may be made again, throws its error when not. */
-  async #prepareRetry(failure: Failure, state: RetryState, carried: MetadataEntries): Promise<void> {
+  async #prepareRetry(failure: FailedAttempt, state: RetryState, carried: MetadataEntries): Promise<void> {
     const { error } = failure;
     const { attempt, deadline, rules, signal, attempts } = state;
     if (error.outcome === "unknown") state.outcome = "unknown";
     const over = deadline !== undefined && this.clock.now() >= deadline;
-    // A write with an unknown outcome is also retried until its deadline, unless the program has limited the attempts.
-    const isPersistent = state.outlastsOutage || (attempts?.isRepeat === true && Number.isFinite(deadline));
+    // A change of users or roles has overtaken the call, which has had no effect.
+    const isOvertaken = error.reason === "authOldRevision";
+    // Such a call, and a write with an unknown outcome, are also retried until their deadline, unless the program has limited
+    // the attempts.
+    const isPersistent =
+      state.outlastsOutage || ((isOvertaken || attempts?.isRepeat === true) && Number.isFinite(deadline));
     const goesToDeadline = isPersistent && this.#options.attemptsMax === attemptsMax;
     const isExhausted = !goesToDeadline && attempt + 1 >= this.#options.attemptsMax;
     if (this.closing.aborted || signal?.aborted === true || isExhausted) throw error;
+    const keepsToken = isOvertaken && (rules.anonymous === true || !hasFixedAuthRevision(failure.metadata));
     // If no time is left for a new token, the call fails with a deadline error, which is transient, and not with a
     // token error.
-    if (this.curedByToken(error) && rules.anonymous !== true) {
-      if (state.renewals++ >= renewalsMax) throw error;
+    if (!keepsToken && this.curedByToken(error) && rules.anonymous !== true) {
+      // A new token does not replace one in the call's own metadata.
+      const isLimited = !isOvertaken || hasFixedAuthRevision(failure.metadata.slice(carried.length));
+      if (isLimited && state.renewals++ >= renewalsMax) throw error;
       return this.#renewToken(state, carried);
     }
     if (over) throw error;
     const endpointCount = rules.endpoint === undefined ? this.transport.endpoints.length : 1;
     const mayRepeat =
-      (failure.isRedialled === true && attempt < redialsMax) ||
+      (failure.isRedialled && attempt < redialsMax) ||
       mayRetry(failure, { repeatable: rules.repeatable, endpointCount, attempt });
-    if (!(attempts?.goesOn(error) ?? mayRepeat)) throw error;
-    const delayMs = retryDelayMs(attempt + 1, endpointCount, this.clock.random());
+    if (!keepsToken && !(attempts?.goesOn(error) ?? mayRepeat)) throw error;
+    const delayMs = Math.max(retryDelayMs(attempt + 1, endpointCount, this.clock.random()), attempts?.pauseMs ?? 0);
     if (deadline !== undefined && this.clock.now() + delayMs >= deadline) throw error;
     if (delayMs > 0) await this.sleep(delayMs, signal);
   }
@@ -478,8 +510,13 @@ export class Caller {
 interface Failure {
   readonly error: EtcdError;
   readonly unprocessed: boolean;
+}
+
+interface FailedAttempt extends Failure {
   /** A learner has refused the call, and the next attempt has a new connection. */
-  readonly isRedialled?: boolean;
+  readonly isRedialled: boolean;
+  /** What the attempt was sent with: the client's token, and then the call's own metadata. */
+  readonly metadata: MetadataEntries;
 }
 
 /** A call with all its attempts. */

@@ -136,24 +136,7 @@ export class KvClient {
     key: Bytes,
     given: PageOptions & CallOptions = {},
   ): AsyncGenerator<WithHeader<RangeResponse>, void, undefined> {
-    const options = checkOptions("get", given, requestRules);
-    const { prefix: _prefix, fromKey: _fromKey, ...rest } = options;
-    const range = wireRange(key, options);
-    let next = range.key;
-    let revision = options.revision ?? 0;
-    let remaining = options.limit === undefined || options.limit === 0 ? Number.POSITIVE_INFINITY : options.limit;
-    while (remaining > 0) {
-      const limit = Math.min(options.pageLimit ?? pageLimit, remaining);
-      // The next page may come from another member, which may be behind.
-      const notBefore = options.serializable === true && revision > 0 ? revision : options.notBefore;
-      const page = await this.get(next, { ...rest, rangeEnd: range.rangeEnd, limit, revision, notBefore });
-      if (revision === 0) revision = page.header.revision;
-      remaining -= page.kvs.length;
-      yield page;
-      const last = page.kvs.at(-1);
-      if (!page.more || last === undefined) return;
-      next = nextKey(last.key);
-    }
+    yield* readPages(key, given, (start, page) => this.get(start, page));
   }
 
   /**
@@ -200,6 +183,32 @@ export class KvClient {
     const { physical, ...call } = checkOptions("compact", options, { ...callRules, physical: is.boolean });
     const request = { revision: check("the revision", revision, is.integer), physical };
     return this.#caller.unary(kv.compact, request, once, call);
+  }
+}
+
+/** Works like `KvClient.responses`, and reads each page with `get`. */
+export async function* readPages(
+  key: Bytes,
+  given: PageOptions & CallOptions,
+  get: KvClient["get"],
+): AsyncGenerator<WithHeader<RangeResponse>, void, undefined> {
+  const options = checkOptions("get", given, requestRules);
+  const { prefix: _prefix, fromKey: _fromKey, ...rest } = options;
+  const range = wireRange(key, options);
+  let next = range.key;
+  let revision = options.revision ?? 0;
+  let remaining = options.limit === undefined || options.limit === 0 ? Number.POSITIVE_INFINITY : options.limit;
+  while (remaining > 0) {
+    const limit = Math.min(options.pageLimit ?? pageLimit, remaining);
+    // The next page may come from another member, which may be behind.
+    const notBefore = options.serializable === true && revision > 0 ? revision : options.notBefore;
+    const page = await get(next, { ...rest, rangeEnd: range.rangeEnd, limit, revision, notBefore });
+    if (revision === 0) revision = page.header.revision;
+    remaining -= page.kvs.length;
+    yield page;
+    const last = page.kvs.at(-1);
+    if (!page.more || last === undefined) return;
+    next = nextKey(last.key);
   }
 }
 

@@ -5,11 +5,7 @@ import { type EtcdError, isEtcdError } from "@etcd-ts/api";
 import { type Bounds, bounded, type Wait } from "./bounds.js";
 import type { EtcdClient } from "./client.js";
 import { abortReason, closedError } from "./errors.js";
-import { isTransient } from "./retry.js";
-
-/** Pause after a failure: doubled each time, up to the maximum. */
-const backoffMs = 50;
-const backoffMsMax = 1_000;
+import { backoffMs, isTransient } from "./retry.js";
 
 /** Returns true for errors that end by themselves, or when space or quota is freed. */
 export function isTemporary(error: unknown): boolean {
@@ -28,8 +24,7 @@ export function isRateLimited(error: unknown): boolean {
 
 /** Pauses after failure number `failures`, the first being 0. Throws when the signal is aborted or the client is closed. */
 export async function backOff(client: EtcdClient, failures: number, signal: AbortSignal | undefined): Promise<void> {
-  const delayMs = Math.min(backoffMsMax, backoffMs * 2 ** failures) * (0.5 + client.clock.random() / 2);
-  await client.sleep(delayMs, signal);
+  await client.sleep(backoffMs(failures, client.clock.random()), signal);
   throwIfOver(client, signal);
 }
 

@@ -24,6 +24,9 @@ export const outageWaitMs = 250;
 const waitMs = 25;
 const waitJitter = 0.1;
 
+const firstBackoffMs = 50;
+const backoffMsMax = 1_000;
+
 /** Texts that a request is refused with before it is proposed or served, where another server may do better. */
 const refusedHere: ReadonlySet<Reason> = new Set(["notSupportedForLearner"]);
 
@@ -73,6 +76,16 @@ export function retryDelayMs(attempt: number, endpointCount: number, random: num
   return (attempt < attemptsMax ? waitMs : outageWaitMs) * (1 + waitJitter * (2 * random - 1));
 }
 
+/** The pause after failure number `failures`, the first being 0. It doubles up to a maximum, and `random` takes up to half off. */
+export function backoffMs(failures: number, random: number): number {
+  return Math.min(backoffMsMax, firstBackoffMs * 2 ** failures) * (0.5 + random / 2);
+}
+
+/** Returns true for the refusal of an overloaded member. The refused request has had no effect. */
+export function isOverload(error: unknown): boolean {
+  return error instanceof EtcdError && error.reason === "requestTooManyRequests";
+}
+
 /**
  * Returns true when a stream that carries watches or keepalives should not be opened again. Unlike etcd's client, this
  * one moves on from a learner, because every replacement member is one for a while. Source: etcd isHaltErr.
@@ -92,6 +105,6 @@ export function isTransient(error: unknown): error is EtcdError {
   if (error instanceof DOMException) return false;
   const { code, reason, message } = error;
   if (reason !== undefined && refusedHere.has(reason)) return true;
-  if (reason === "requestTooManyRequests" || message === "context deadline exceeded") return true;
+  if (isOverload(error) || message === "context deadline exceeded") return true;
   return isUnserved(code) || isUnresolved(error);
 }

@@ -13,6 +13,14 @@ export interface TokenOptions {
   readonly authenticate?: (() => Promise<string | undefined>) | undefined;
 }
 
+/**
+ * A JWT holds the auth revision of its login, so only a new token gets past a change of users or roles. With a simple token or a
+ * certificate, each request gets the current revision. A simple token is letters, a dot and a Raft index.
+ */
+export function hasFixedAuthRevision(metadata: MetadataEntries): boolean {
+  return metadata.some(([name, value]) => /^(token|authorization)$/i.test(name) && !/^[^.]+\.\d+$/.test(String(value)));
+}
+
 export class Tokens {
   readonly #authenticate: TokenOptions["authenticate"];
   #metadata: MetadataEntries = [versionEntry];

@@ -247,7 +247,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
     const id = this.#pendingIds.shift();
     const watcher = id === undefined ? undefined : this.#byId.get(id);
     if (response.canceled || response.watchId !== id) return this.#onCanceled(watcher, response);
-    this.#failures = 0;
+    if (this.#unverified.size === 0) this.#failures = 0;
     this.#wasServed = true;
     watcher?.registered(response.header ?? createResponseHeader());
   }

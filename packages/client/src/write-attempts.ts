@@ -9,7 +9,7 @@ import { GrpcError, type MetadataEntries } from "@etcd-ts/grpc";
 import { bounded, type Wait } from "./bounds.js";
 import { Code } from "./errors.js";
 import type { Verdict } from "./hedge.js";
-import { isForgotten, isTransient, isUnresolved } from "./retry.js";
+import { backoffMs, isForgotten, isOverload, isTransient, isUnresolved } from "./retry.js";
 import type { RetryGrant, RetryPositions } from "./retry-positions.js";
 import type { ClientClock, Connection } from "./transport.js";
 
@@ -39,6 +39,9 @@ export class WriteAttempts {
    */
   #unresolvedLeft: number;
   #isOver = false;
+  /** The attempts that overloaded members have refused, and the end of the pause after the last of them. */
+  #overloads = 0;
+  #pauseEndsAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(positions: RetryPositions, clock: ClientClock, rules: WriteRules) {
     this.#positions = positions;
@@ -59,6 +62,11 @@ export class WriteAttempts {
   /** Whether another attempt may be sent now, beside or after the others. */
   get maySend(): boolean {
     return this.#inDoubt === 0 || (this.#id === undefined ? this.#rules.repeatable : this.#unresolvedLeft > 0);
+  }
+
+  /** How much longer the next attempt has to wait, because an overloaded member has refused an earlier one. */
+  get pauseMs(): number {
+    return Math.max(0, this.#pauseEndsAtMs - this.#clock.now());
   }
 
   /** Sends one attempt by `call`, if that is safe on this connection. Otherwise it fails as an unprocessed one. */
@@ -116,7 +124,10 @@ export class WriteAttempts {
     }
     const unprocessed = this.#id === undefined ? error.unprocessed : !error.wasSent || isForgotten(error);
     const status = { code: error.code, message: error.message, unprocessed };
-    const { outcome, reason } = new EtcdError(status);
+    const failure = new EtcdError(status);
+    const { outcome, reason } = failure;
+    if (isOverload(failure))
+      this.#pauseEndsAtMs = this.#clock.now() + backoffMs(this.#overloads++, this.#clock.random());
     // Learners of etcd 3.4 refuse with UNAVAILABLE.
     if (outcome === "notDone" || reason === "notSupportedForLearner") this.#inDoubt--;
     return unprocessed === error.unprocessed ? error : new GrpcError(status);

@@ -8,6 +8,7 @@ import { HistoryChangedError } from "../history-check.js";
 import { toText } from "../keys.js";
 import { backOff, isTemporary, throwIfOver } from "../persist.js";
 import type { LoopCall } from "../whole-call.js";
+import { persistentPages } from "./reads.js";
 
 /** The values of a keyspace by key, as they were at a revision. */
 export interface FollowedState<V> {
@@ -88,7 +89,6 @@ async function* followStream<V>(
   }: Followed<V> & Pick<LoopCall, "metadata"> & { readonly seen: Map<string, Seen<V>> },
   round: Bounds,
 ): AsyncGenerator<FollowedState<V>, void, undefined> {
-  // A read keeps the client's timeout: when it fails, the next round begins.
   const range = { prefix: true, signal: round.signal, metadata };
   const values = new Map<string, V>();
   const apply = (kv: KeyValue, { isDeleted }: { readonly isDeleted: boolean }): void => {
@@ -108,7 +108,7 @@ async function* followStream<V>(
   const watcher = client.watch(prefix + part, { ...range, onInterrupted: (error) => round.end(error) });
   const created = await watcher.created;
   let revision = 0;
-  for await (const { header, kvs } of client.kv.responses(prefix + part, range)) {
+  for await (const { header, kvs } of persistentPages(client, prefix + part, range)) {
     if (header.clusterId !== created.clusterId || header.revision < created.revision) return;
     if (revision === 0) revision = header.revision;
     for (const kv of kvs) apply(kv, { isDeleted: false });

@@ -118,7 +118,7 @@ export async function lead(
   check("the callback of lead", work, is.function);
   const { ttl, metadata, signal: given } = checkOptions("lead", options, leadRules);
   return boundedInScope(client, { signal: given }, async ({ signal }) => {
-    for (;;) {
+    for (let failures = 0; ; ) {
       const term = await holdLeadership(client, name, value, { ttl, signal, metadata });
       const ending = new Bounds(client.clock, { signal });
       ending.endWith(term.signal, () => term.signal.reason);
@@ -129,14 +129,16 @@ export async function lead(
       try {
         await work({ ...term, signal: ending.signal, release, [Symbol.asyncDispose]: release });
         await aborted(ending.signal);
+        failures = 0;
       } catch (error) {
         // Work that is interrupted by the end of the term, an outage or a rate limit is expected to throw.
         if (term.isHeld() && !ending.signal.aborted && !isTransient(error) && !isRateLimited(error)) throw error;
+        failures = isTransient(error) || isRateLimited(error) ? failures + 1 : 0;
       } finally {
         await release();
         ending.close();
       }
-      await backOff(client, 0, signal);
+      await backOff(client, failures, signal);
     }
   });
 }

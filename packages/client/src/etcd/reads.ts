@@ -1,11 +1,13 @@
 /** Reads of a keyspace that take several calls. Each sees one revision. */
 
 import { isEtcdError } from "@etcd-ts/api";
+import type { RangeResponse } from "@etcd-ts/api/etcdserverpb";
 import { createKeyValue, type Event, Event_EventType, type KeyValue } from "@etcd-ts/api/mvccpb";
-import type { CallOptions } from "../caller.js";
+import type { CallOptions, WithHeader } from "../caller.js";
 import type { EtcdClient } from "../client.js";
 import { readPairs } from "../concurrency/queue.js";
 import { toBytes } from "../keys.js";
+import { type PageOptions, readPages } from "../kv.js";
 import { op } from "../ops.js";
 import { backOff, isTemporary, persistently } from "../persist.js";
 import type { WatchOptions } from "../watch.js";
@@ -36,6 +38,17 @@ export async function readKeys(
   return pairs;
 }
 
+/** The pages of a range. One that fails for a while is repeated alone, because a rate limit may never let all pass in a row. */
+export function persistentPages(
+  client: EtcdClient,
+  key: string,
+  options: PageOptions & CallOptions & { readonly signal: AbortSignal },
+): AsyncGenerator<WithHeader<RangeResponse>, void, undefined> {
+  return readPages(key, options, (start, page) =>
+    persistently(client, options.signal, () => client.kv.get(start, page)),
+  );
+}
+
 /**
  * A put for each key that exists, oldest first, and then the events that follow that read. For a single key that does not
  * exist, the first event is a deletion at the revision of the read.
@@ -48,15 +61,14 @@ export async function* currentAndLaterEvents(
   const { prefix, signal, metadata } = options;
   const read = async (): Promise<{ readonly pairs: KeyValue[]; readonly revision: number }> => {
     const state = { pairs: [] as KeyValue[], revision: 0 };
-    for await (const { header, kvs } of client.kv.responses(key, { prefix, signal, metadata })) {
+    for await (const { header, kvs } of persistentPages(client, key, { prefix, signal, metadata })) {
       state.revision ||= header.revision;
       state.pairs.push(...kvs);
     }
     return state;
   };
-  const mayPass = (error: unknown): boolean =>
-    isTemporary(error) || (isEtcdError(error) && error.reason === "compacted");
-  const { pairs, revision } = await persistently(client, signal, read, mayPass);
+  const isCompacted = (error: unknown): boolean => isEtcdError(error) && error.reason === "compacted";
+  const { pairs, revision } = await persistently(client, signal, read, isCompacted);
   // The watch starts before the first yield, so that a compaction cannot overtake a slow consumer.
   const later = watchEvents(client, key, { ...options, startRevision: revision + 1 });
   if (prefix !== true && pairs.length === 0) {

@@ -17,6 +17,7 @@ import type { Watcher } from "../watcher.js";
 import { sharedMetadata } from "../whole-call.js";
 import type { Change, Entries } from "./entries.js";
 import { needsNewRead } from "./follow.js";
+import { persistentPages } from "./reads.js";
 import { RevisionWaits } from "./revision-waits.js";
 import { ViewListeners } from "./view-listeners.js";
 import { ViewState } from "./view-state.js";
@@ -226,7 +227,7 @@ class WatchedView<T> implements View<T> {
     const startedAtMs = Date.now();
     const pages: (readonly KeyValue[])[] = [];
     let readRevision = 0;
-    for await (const { header, kvs } of this.#client.kv.responses(this.#prefix, range)) {
+    for await (const { header, kvs } of persistentPages(this.#client, this.#prefix, range)) {
       if (header.clusterId !== created.clusterId || header.revision < created.revision) return;
       readRevision ||= header.revision;
       pages.push(kvs);

@@ -58,6 +58,21 @@ export class ScriptedServer {
     this.#table.set(method.path, { kind: "request", handle });
   }
 
+  /** Ends each call with the status that `decide` returns, or responds. Gives the time of each call. */
+  decide<Request, RequestInit, Response, ResponseInit>(
+    method: Method<Request, RequestInit, Response, ResponseInit>,
+    decide: (request: Request, index: number) => ResponseInit | { readonly status: Status },
+  ): number[] {
+    const times: number[] = [];
+    const handle = (call: ServerCall, bytes: Uint8Array): void => {
+      const response = decide(method.request.decode(bytes.slice()), times.push(this.clock.now()) - 1);
+      if (isStatus(response)) call.end(response.status);
+      else respond(call, method.response, response);
+    };
+    this.#table.set(method.path, { kind: "request", handle });
+    return times;
+  }
+
   /** Gives the streams that were opened. */
   stream<Request, RequestInit, Response, ResponseInit>(
     method: Method<Request, RequestInit, Response, ResponseInit>,

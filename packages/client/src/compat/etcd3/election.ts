@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { foreignKeyError } from "../../concurrency/errors.js";
 import { isCompactedError } from "../../errors.js";
 import { HistoryChangedError } from "../../history-check.js";
-import { isTransient } from "../../retry.js";
+import { backoffMs, isTransient } from "../../retry.js";
 import { emitError } from "./emit.js";
 import { ClientClosedError, EtcdLeaseInvalidError, NotCampaigningError } from "./errors.js";
 import type { IKeyValue } from "./gen/rpc.js";
@@ -18,8 +18,6 @@ import type { Namespace } from "./namespace.js";
 import type { Watcher } from "./watch.js";
 
 const defaultTtl = 60;
-/** Pause before a read that failed in an outage is repeated. */
-const retryMs = 200;
 
 interface CampaignEvents {
   elected: () => void;
@@ -111,11 +109,12 @@ export class ElectionObserver extends EventEmitter {
   }
 
   async #follow(): Promise<void> {
-    while (!this.#isCancelled) {
+    for (let failures = 0; !this.#isCancelled; ) {
       const read = oldest(this.#namespace);
-      const state = await (this.#isKnown ? read.catch(unlessOutage) : read);
+      const state = await (this.#isKnown ? read.catch((error: unknown) => unlessOutage(error, failures++)) : read);
       if (this.#isCancelled) return;
       if (state === undefined) continue;
+      failures = 0;
       const { leader, revision } = state;
       this.#setLeader(leader?.value);
       const watch = this.#namespace.watch().startRevision(revision + 1);
@@ -213,10 +212,11 @@ export class Campaign extends EventEmitter {
   async #run(): Promise<void> {
     const created = await this.#registered;
     const key = await this.#lease.grant();
-    while (!this.#isOver) {
-      const position = await this.#position(key, created).catch(unlessOutage);
+    for (let failures = 0; !this.#isOver; ) {
+      const position = await this.#position(key, created).catch((error: unknown) => unlessOutage(error, failures++));
       if (this.#isOver) return;
       if (position === undefined) continue;
+      failures = 0;
       const { exists, previous, revision } = position;
       if (!exists || (this.#isElected && previous !== undefined)) return this.#lose(new EtcdLeaseInvalidError(key));
       if (previous?.lease === "0") {
@@ -280,9 +280,9 @@ async function oldest(
 }
 
 /** Pauses and resolves with undefined for an error that an outage causes; throws any other. */
-async function unlessOutage(error: unknown): Promise<undefined> {
+async function unlessOutage(error: unknown, failures: number): Promise<undefined> {
   if (!(error instanceof Error) || error instanceof ClientClosedError || !isTransient(error.cause)) throw error;
-  return sleep(retryMs, undefined);
+  return sleep(backoffMs(failures, Math.random()), undefined);
 }
 
 /** Waits for the first such event, or for the end of the watch. After a compaction or a restore the caller reads again. */
