@@ -3,7 +3,10 @@
 import { connect, InvalidValueError, json } from "@etcd-ts/client";
 import * as v from "valibot";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import * as yup from "yup";
 import { z } from "zod";
+import * as mini from "zod/mini";
+import { z as z3 } from "zod/v3";
 import { subject } from "../../harness/contract/client-servers.js";
 
 describe(`schemas with ${subject.name}`, () => {
@@ -35,19 +38,103 @@ describe(`schemas with ${subject.name}`, () => {
     expect([error instanceof InvalidValueError, error.cause.issues.length]).toEqual([true, 1]);
   });
 
+  const isHttps = (url) => new URL(url).protocol === "https:";
   it.each([
-    ["zod", z.number().refine(async (value) => value > 0, "too low")],
-    [
-      "Valibot",
-      v.pipeAsync(
-        v.number(),
-        v.checkAsync(async (value) => value > 0, "too low"),
-      ),
-    ],
-  ])("%s: an asynchronous schema checks only reads", async (name, schema) => {
-    const keys = etcd.keyspace(`async ${name}`, json(schema));
-    await Promise.all([keys.put("good", 1), keys.put("bad", 0)]);
-    expect(await (await keys.get("good")).value).toBe(1);
+    ["zod", z.string().refine(isHttps)],
+    ["zod's transform", z.string().transform((url) => (isHttps(url) ? url : ""))],
+    ["zod/mini", mini.string().check(mini.refine(isHttps))],
+    ["zod 3", z3.string().refine(isHttps)],
+    ["Valibot", v.pipe(v.string(), v.check(isHttps))],
+  ])("%s: a check that throws refuses a write, and makes a read invalid", async (name, schema) => {
+    const [prefix, invalid] = [`throws/${name}/`, []];
+    const keys = etcd.keyspace(prefix, json(schema), { onInvalid: ({ key }) => invalid.push(key) });
+    await keys.put("good", "https://a");
+    await expect(keys.put("good", "bad")).rejects.toThrow("cannot be encoded: Invalid URL");
+    await expect(keys.update("good", () => "bad")).rejects.toThrow("cannot be encoded: Invalid URL");
+    expect(() => keys.op.put("good", "bad")).toThrow("cannot be encoded: Invalid URL");
+    await etcd.keyspace(prefix).put("bad", '"bad"');
+    await expect(keys.get("bad")).rejects.toBeInstanceOf(InvalidValueError);
+    await using view = await keys.view();
+    expect([[...view], invalid]).toEqual([[["good", "https://a"]], [`${prefix}bad`]]);
+  });
+
+  const ada = (visits) => ({ name: "Ada", visits });
+  const isCounted = async ({ visits }) => visits > 0;
+
+  describe.each([
+    ["Yup", yup.object({ name: yup.string(), visits: yup.number().min(1, "too low") })],
+    ["zod", z.object({ name: z.string(), visits: z.number() }).refine(isCounted, "too low")],
+    ["zod 3", z3.object({ name: z3.string(), visits: z3.number() }).refine(isCounted, "too low")],
+  ])("%s, whose types show no promise,", (name, schema) => {
+    it("gives values and no promises", async () => {
+      const keys = etcd.keyspace(`values/${name}/`, json(schema));
+      const written = await keys.put("a", ada(41));
+      await using view = await keys.view();
+      const states = keys.follow();
+      expect([view.get("a"), (await states.next()).value.get("a")]).toEqual([ada(41), ada(41)]);
+      const updated = await keys.update("a", (user) => ({ ...user, visits: (user.visits ?? 0) + 1 }));
+      await view.waitFor(updated.revision);
+      const changes = keys.watch({ fromRevision: updated.revision });
+      const { entry, previous } = (await changes.next()).value;
+      const past = [];
+      for await (const change of keys.history("a")) past.push(change.entry.value);
+      expect([written.value, previous.value, past[0]]).toEqual(Array(3).fill(ada(41)));
+      const entries = [
+        updated,
+        entry,
+        await keys.get("a"),
+        ...(await keys.getMany(["a"])),
+        ...(await keys.page()).entries,
+      ];
+      for await (const listed of keys.list()) entries.push(listed);
+      entries.push(await keys.update("a", () => undefined));
+      const values = [
+        ...entries.map(({ value }) => value),
+        view.get("a"),
+        (await states.next()).value.get("a"),
+        past[1],
+      ];
+      expect(values).toEqual(Array(10).fill(ada(42)));
+      await Promise.all([states.return(), changes.return()]);
+    });
+
+    it("checks only reads", async () => {
+      const invalid = [];
+      const keys = etcd.keyspace(`reads/${name}/`, json(schema), { onInvalid: (error) => invalid.push(error) });
+      await expect((await keys.put("a", ada(0))).value).rejects.toThrow("too low");
+      await expect(keys.get("a")).rejects.toBeInstanceOf(InvalidValueError);
+      await expect(keys.update("a", (user) => ({ ...user }))).rejects.toThrow("too low");
+      await using view = await keys.view();
+      expect([view.size, invalid.length]).toEqual([0, 1]);
+    });
+  });
+
+  it("a check that hangs ends with the call's signal", async () => {
+    const ending = new AbortController();
+    const hang = () => new Promise(() => ending.abort(new Error("ended")));
+    await etcd.keyspace("hangs/").put("a", "1");
+    const keys = etcd.keyspace("hangs/", json(z.number().refine(hang)));
+    await expect(keys.get("a", { signal: ending.signal })).rejects.toThrow("ended");
+  });
+
+  it.each([
+    ["Valibot", v.pipeAsync(v.object({ name: v.string(), visits: v.number() }), v.checkAsync(isCounted, "too low"))],
+    ["a function", async (user) => ((await isCounted(user)) ? user : Promise.reject(new Error("too low")))],
+  ])("%s: values whose type is a promise stay promises, and are never stored", async (name, schema) => {
+    const keys = etcd.keyspace(`promises/${name}/`, json(schema));
+    await Promise.all([keys.put("good", ada(41)), keys.put("bad", ada(0))]);
     await expect((await keys.get("bad")).value).rejects.toThrow("too low");
+    const misuses = [
+      (user) => ({ ...user }),
+      (user) => ada(user.visits ?? 1),
+      (user) => ada(user + 1),
+      (user) => ({ user }),
+    ];
+    for (const misuse of misuses) await expect(keys.update("good", misuse)).rejects.toThrow("must await it");
+    await expect(keys.put("good", (await keys.get("good")).value)).rejects.toThrow("await it first");
+    await keys.update("good", async (user) => ada((await user).visits + 1));
+    await keys.update("good", (user) => user.then(({ visits }) => ada(visits + 1)));
+    expect(await (await keys.update("good", (user) => user)).value).toEqual(ada(43));
+    expect(await (await keys.update("bad", () => ada(1))).value).toEqual(ada(1));
   });
 });

@@ -3,7 +3,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { tracingChannel } from "node:diagnostics_channel";
 import { inspect } from "node:util";
-import { connect, EtcdClient, nodeClock, SocketTransport } from "@etcd-ts/client";
+import { connect, Etcd, EtcdClient, nodeClock, SocketTransport } from "@etcd-ts/client";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { subject } from "../../harness/contract/client-servers.js";
 
@@ -57,6 +57,29 @@ describe(`tracing with ${subject.name}`, () => {
     expect(lines()).toEqual([`Put ${succeeded}`, `Authenticate ${failed}`, `Range ${succeeded}`, `Put ${failed}`]);
     expect([...calls.keys()].at(-1).error).toBe(error);
     expect(inspect([...calls.keys()], { depth: null, showHidden: true })).not.toMatch(/secret|Uint8Array|Buffer/);
+  });
+
+  it("names the server of a call and of a stream, also in a namespace", async () => {
+    const { calls } = record();
+    await using etcd = connect(server.endpoint, { namespace: "n/", timeoutMs: 0 });
+    await etcd.client.kv.get("a");
+    await etcd.client.watch("a").created;
+    const { hostname, port } = new URL(server.endpoint);
+    expect([...calls.keys()].map((call) => call.server)).toEqual(
+      Array(2).fill({ address: hostname, port: Number(port) }),
+    );
+  });
+
+  it("leaves out the reads that confirm a view", async () => {
+    // The pause between two confirmations ends at once.
+    const setTimer = (delayMs, callback) => nodeClock.setTimer(delayMs === 5_000 ? 1 : delayMs, callback);
+    const transport = new SocketTransport({ endpoints: [server.endpoint], clock: nodeClock, dialTimeoutMs: 60_000 });
+    await using etcd = new Etcd(new EtcdClient({ transport, clock: { ...nodeClock, setTimer }, timeoutMs: 0 }));
+    const view = await etcd.keyspace("view/").view();
+    const { lines } = record();
+    const opened = Date.now();
+    await expect.poll(() => view.confirmedAt.getTime()).toBeGreaterThan(opened);
+    expect(lines()).toEqual([]);
   });
 
   it("publishes a stream until it ends", async () => {

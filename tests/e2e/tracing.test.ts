@@ -142,7 +142,7 @@ test("with examples/tracing.ts, the member's span is a child of the client's", a
     import { W3CTraceContextPropagator } from "@opentelemetry/core";
     import { TracerProvider } from "@opentelemetry/sdk-trace";
     import "./build/examples/tracing.js";
-    const onEnd = (span) => console.log(span.name, span.status.code, span.spanContext().spanId);
+    const onEnd = (span) => console.log(span.name, span.status.code, span.spanContext().spanId, JSON.stringify(span.attributes));
     trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [{ onStart() {}, onEnd }] }));
     propagation.setGlobalPropagator(new W3CTraceContextPropagator());
     const { client } = connect(process.argv[1], { timeoutMs: 0 });
@@ -153,7 +153,13 @@ test("with examples/tracing.ts, the member's span is a child of the client's", a
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: repository });
   await traced.stop();
   const calls = spans.splice(count).filter(({ kind }) => kind === 2);
-  expect(stdout).toBe(calls.map((span, index) => `${span.name} ${2 * index} ${hex(span.parentSpanId)}\n`).join(""));
+  const server = { "server.address": "127.0.0.1", "server.port": Number(traced.endpoint.split(":").at(-1)) };
+  const attributes = [{}, { "error.type": "leaseNotFound" }].map((error) =>
+    JSON.stringify({ "db.system.name": "etcd", ...error, ...server }),
+  );
+  expect(stdout).toBe(
+    calls.map((span, index) => `${span.name} ${2 * index} ${hex(span.parentSpanId)} ${attributes[index]}\n`).join(""),
+  );
   expect(calls).toHaveLength(2);
 });
 

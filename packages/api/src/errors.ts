@@ -278,7 +278,12 @@ export class EtcdError extends Error {
     const quota = quotaOfMessage(status.message);
     if (quota !== undefined) this.quota = quota;
     // The write that exceeds the space quota is applied and then gets this error. Source: etcd apply/quota.go.
-    const isOpen = this.reason === undefined || this.reason === "noSpace" || openCodes.has(status.code);
+    // Go's grpc-proxy passes every error on with the code UNKNOWN, so the code of the text counts too.
+    const isOpen =
+      this.reason === undefined ||
+      this.reason === "noSpace" ||
+      openCodes.has(status.code) ||
+      openCodes.has(errorSpecs[this.reason].code);
     const isRefused = quota !== undefined || !isOpen;
     this.outcome = status.outcome ?? (status.unprocessed === true || isRefused ? "notDone" : "unknown");
   }

@@ -3,11 +3,18 @@
 import { Buffer } from "node:buffer";
 import { EtcdError, kv, type Method, type Outcome, zeroByte } from "@etcd-ts/api";
 import { createResponseHeader, type ResponseHeader } from "@etcd-ts/api/etcdserverpb";
-import { GrpcError, type MetadataEntries, StatusCode, type UnaryRequest, unary } from "@etcd-ts/grpc";
+import {
+  GrpcError,
+  type MessageWriter,
+  type MetadataEntries,
+  StatusCode,
+  type UnaryRequest,
+  unary,
+} from "@etcd-ts/grpc";
 import { AsyncQueue } from "./async-queue.js";
 import { bounded, type Wait } from "./bounds.js";
 import { decodeCopy } from "./decode-copy.js";
-import { abortReason, Code, closedError, deadlineError } from "./errors.js";
+import { abortReason, Code, closedError, deadlineError, memberCode } from "./errors.js";
 import { hedge } from "./hedge.js";
 import { isUnserved, MemberHealth } from "./member-health.js";
 import {
@@ -21,6 +28,7 @@ import {
   usualTimeoutMs,
 } from "./retry.js";
 import { keyHeader, RetryPositions } from "./retry-positions.js";
+import { StallCheck } from "./stall-check.js";
 import { hasFixedAuthRevision, Tokens } from "./tokens.js";
 import { isTraced, traced, tracedStream } from "./tracing.js";
 import type { CallReceiver, CancelSignal, ClientClock, Connection, ConnectionCall, Transport } from "./transport.js";
@@ -36,6 +44,8 @@ export interface CallOptions {
   readonly metadata?: MetadataEntries | undefined;
   /** @internal Gets the trailers of a unary call that has succeeded. */
   readonly onTrailers?: ((trailers: MetadataEntries) => void) | undefined;
+  /** @internal A check that the SDK repeats by itself. It is not traced, because each would begin a trace of its own. */
+  readonly isBackground?: boolean | undefined;
 }
 
 /** A response whose header is there: every etcd server sends one. */
@@ -110,6 +120,8 @@ export class Caller {
   readonly transport: Transport;
   readonly clock: ClientClock;
   readonly health: MemberHealth;
+  /** @internal */
+  readonly stalls: StallCheck;
   /** @internal See `EtcdClient.responseCount`. */
   responseCount = 0;
   readonly #options: CallerOptions;
@@ -130,7 +142,8 @@ export class Caller {
     this.#options = options;
     this.transport = options.transport;
     this.clock = options.clock;
-    this.health = new MemberHealth(this.transport, this.clock, (connection) => this.#probe(connection));
+    this.health = new MemberHealth(this.transport, this.clock, (connection) => this.probe(connection));
+    this.stalls = new StallCheck(this.health, this.clock);
     this.#positions = options.retryWrites === true ? new RetryPositions(this.clock) : undefined;
     this.#tokens = new Tokens({
       token,
@@ -172,10 +185,10 @@ export class Caller {
     rules: CallRules,
     options: CallOptions = {},
   ): Promise<WithHeader<Response>> {
-    if (!isTraced()) return this.#unary(method, request, rules, options);
+    if (!isTraced() || options.isBackground === true) return this.#unary(method, request, rules, options);
     const { signal, timeoutMs, onTrailers = () => {} } = options;
-    return traced(method.path, options.metadata, (metadata) =>
-      this.#unary(method, request, rules, { signal, timeoutMs, onTrailers, metadata }),
+    return traced(method.path, options.metadata, (metadata, onConnection) =>
+      this.#unary(method, request, rules, { signal, timeoutMs, onTrailers, metadata }, onConnection),
     );
   }
 
@@ -184,6 +197,7 @@ export class Caller {
     request: RequestInit,
     rules: CallRules,
     options: CallOptions,
+    onConnection?: (connection: Connection) => void,
   ): Promise<WithHeader<Response>> {
     const attempts = this.#attemptsOf(rules, options);
     const wire = wireOf(method, request, { encodesOnce: attempts !== undefined });
@@ -200,6 +214,7 @@ export class Caller {
       rules,
       signal,
       attempts,
+      onConnection,
     };
     this.setBusy(true);
     try {
@@ -211,6 +226,7 @@ export class Caller {
             ? this.health.pick(remainingMs, signal)
             : this.transport.connectTo(rules.endpoint);
         const connection = picked instanceof Promise ? await picked : picked;
+        onConnection?.(connection);
         const carried = this.#tokens.metadata;
         const metadata = options.metadata === undefined ? carried : [...carried, ...options.metadata];
         if (attempts?.isRepeat !== true) rules.onSend?.(this.clock.now());
@@ -261,7 +277,7 @@ export class Caller {
     first: Connection,
     path: string,
     wire: UnaryRequest<Response>,
-    { rules: { repeatable, untimed }, attempts }: RetryState,
+    { rules: { repeatable, untimed }, attempts, onConnection }: RetryState,
     options: Sending,
   ): Promise<Received<Response>> {
     const { health, clock } = this;
@@ -270,6 +286,7 @@ export class Caller {
       try {
         const response = await send({ connection, opener, attempts }, path, wire, { ...options, timeoutMs });
         health.responded(connection);
+        onConnection?.(connection);
         return response;
       } catch (error) {
         if (isServed(error)) health.responded(connection);
@@ -285,16 +302,22 @@ export class Caller {
     return hedge(first, { ...request, maySend, judge: judgeAttempt });
   }
 
-  /** A linearizable read, which a member cannot serve while it is cut off from the leader. */
-  #probe(connection: Connection): Promise<boolean> {
-    const request = { key: zeroByte, countOnly: true };
+  /** @internal A linearizable read, which a member cannot serve while it is cut off from the leader or applies no writes. */
+  probe(connection: Connection, key: Uint8Array = zeroByte, metadata: MetadataEntries = []): Promise<boolean> {
+    const request = { key, countOnly: true };
     const wire: UnaryRequest<void> = {
       sizeBytes: kv.range.request.size(request),
       write: (target, offset) => void kv.range.request.encode(request, target, offset),
       decode: () => {},
     };
-    const options = { metadata: [...this.#tokens.metadata, requireLeaderEntry], timeoutMs: probeTimeoutMs };
-    return unary(connection, kv.range.path, wire, options).then(() => true, isServed);
+    const carried = this.#tokens.metadata;
+    const options = { metadata: [...carried, requireLeaderEntry, ...metadata], timeoutMs: probeTimeoutMs };
+    const onError = (error: unknown): boolean => {
+      // A program that only watches makes no other call that would replace an expired token.
+      if (failureOf(error).error.reason === "invalidAuthToken") this.#tokens.renew(carried).catch(() => {});
+      return isServed(error);
+    };
+    return unary(connection, kv.range.path, wire, options).then(() => true, onError);
   }
 
   /** Opens a stream on the next ready server. Rejects with `EtcdError` when there is none, or no token. */
@@ -305,9 +328,13 @@ export class Caller {
   ): Promise<ConnectionCall> {
     if (!isTraced()) return this.#openStream(method, receiver, options);
     const { signal, timeoutMs } = options;
-    return tracedStream(method.path, options.metadata, receiver, (metadata, observed) =>
-      this.#openStream(method, observed, { ...options, signal, timeoutMs, metadata }),
-    );
+    return tracedStream(method.path, options.metadata, receiver, (metadata, observed, trace) => {
+      const onConnection = (connection: Connection): void => {
+        trace(connection);
+        options.onConnection?.(connection);
+      };
+      return this.#openStream(method, observed, { ...options, signal, timeoutMs, metadata, onConnection });
+    });
   }
 
   async #openStream(
@@ -390,7 +417,10 @@ export class Caller {
         call = opened;
         if (left) return opened.cancel();
         const codec = method.request;
-        opened.sendLast(codec.size(request), (target, offset) => void codec.encode(request, target, offset));
+        const write: MessageWriter = (target, offset) => void codec.encode(request, target, offset);
+        // Go's grpc-proxy cancels a stream of renewals as soon as the client has closed its side.
+        if (method.clientStreaming) opened.send(codec.size(request), write);
+        else opened.sendLast(codec.size(request), write);
       }, end);
     };
     open();
@@ -533,6 +563,8 @@ interface RetryState {
   readonly signal: CancelSignal | undefined;
   /** It is set only for a write that may get a key. */
   readonly attempts: WriteAttempts | undefined;
+  /** Called with the connection of each attempt, and with the one whose response is taken. */
+  readonly onConnection: ((connection: Connection) => void) | undefined;
 }
 
 /** With `encodesOnce`, all attempts have the bytes that the request has now, even if the program changes its buffers. */
@@ -566,7 +598,7 @@ function send<Response>(
 }
 
 function isServed(error: unknown): boolean {
-  return error instanceof GrpcError && !isUnserved(error.code);
+  return error instanceof GrpcError && !isUnserved(memberCode(new EtcdError(error)));
 }
 
 function failureOf(thrown: unknown): Failure {

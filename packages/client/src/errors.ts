@@ -15,6 +15,11 @@ export const Code = {
   dataLoss: 15,
 } as const;
 
+/** The code that the member has sent. Go's grpc-proxy replaces it with UNKNOWN, and keeps only the text. */
+export function memberCode({ code, reason }: EtcdError): number {
+  return code === Code.unknown && reason !== undefined ? errorSpecs[reason].code : code;
+}
+
 /** The requested revision has been compacted. `compactRevision` is the oldest one that can still be watched or read. */
 export class CompactedError extends EtcdError {
   static {

@@ -75,6 +75,7 @@ export class Namespace {
   /** The same servers, of which callers see the keys of the namespace only. */
   within(transport: Transport): Transport {
     const wrap = (connection: Connection): Connection => ({
+      server: connection.server,
       open: (path, options, receiver) => {
         const rewrite = this.#translations.get(path);
         if (rewrite === undefined) return connection.open(path, options, receiver);

@@ -152,3 +152,14 @@ describe("a call that changes of users and roles overtake", () => {
     expect(puts).toHaveLength(putCount);
   });
 });
+
+it("takes a timeout for what it is when a proxy has replaced its code", async () => {
+  const { server, clock, client } = setUp();
+  const timeout = { status: { code: 2, message: errorSpecs.timeout.message } };
+  server.unary(kv.put, timeout);
+  server.unary(kv.range, timeout, { count: 1 });
+  await expect(client.kv.put("k", "v")).rejects.toMatchObject({ reason: "timeout", outcome: "unknown" });
+  const read = client.kv.get("k");
+  await clock.advance(100);
+  expect((await read).count).toBe(1);
+});

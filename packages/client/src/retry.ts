@@ -10,7 +10,7 @@
  */
 
 import { EtcdError, errorSpecs, type Reason } from "@etcd-ts/api";
-import { Code, UnreachableError } from "./errors.js";
+import { Code, memberCode, UnreachableError } from "./errors.js";
 import { isUnserved } from "./member-health.js";
 
 /** Attempts for one call. Source: etcd client/v3/options.go defaultUnaryMaxRetries. */
@@ -63,9 +63,10 @@ export function mayRetry(
   if (unprocessed && error.code === Code.unavailable) return true;
   if (error.reason !== undefined && refusedHere.has(error.reason)) return endpointCount > 1;
   if (!repeatable) return false;
-  if (error.code === Code.dataLoss) return attempt + 1 < endpointCount;
-  if (error.code === Code.deadlineExceeded || error.code === Code.canceled) return true;
-  if (error.code !== Code.unavailable) return false;
+  const code = memberCode(error);
+  if (code === Code.dataLoss) return attempt + 1 < endpointCount;
+  if (code === Code.deadlineExceeded || code === Code.canceled) return true;
+  if (code !== Code.unavailable) return false;
   return error.reason === undefined || errorSpecs[error.reason].retryable;
 }
 
@@ -90,7 +91,8 @@ export function isOverload(error: unknown): boolean {
  * Returns true when a stream that carries watches or keepalives should not be opened again. Unlike etcd's client, this
  * one moves on from a learner, because every replacement member is one for a while. Source: etcd isHaltErr.
  */
-export function isHalt({ code, reason }: EtcdError, endpointCount: number): boolean {
+export function isHalt(error: EtcdError, endpointCount: number): boolean {
+  const [code, reason] = [memberCode(error), error.reason];
   if (reason !== undefined && refusedHere.has(reason)) return endpointCount < 2;
   return code !== Code.unavailable && code !== Code.internal && code !== Code.dataLoss;
 }
@@ -103,8 +105,8 @@ export function isTransient(error: unknown): error is EtcdError {
   if (!(error instanceof EtcdError) || error instanceof UnreachableError) return false;
   // The reason of an aborted signal also satisfies `isEtcdError`, but keeps its own name.
   if (error instanceof DOMException) return false;
-  const { code, reason, message } = error;
+  const { reason, message } = error;
   if (reason !== undefined && refusedHere.has(reason)) return true;
   if (isOverload(error) || message === "context deadline exceeded") return true;
-  return isUnserved(code) || isUnresolved(error);
+  return isUnserved(memberCode(error)) || isUnresolved(error);
 }

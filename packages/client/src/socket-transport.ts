@@ -377,7 +377,8 @@ class Server {
         }
       },
     });
-    this.#channel = channel;
+    const server = "path" in target ? { address: target.path } : { address: target.host, port: target.port };
+    this.#channel = Object.assign(channel, { server });
     // `onState` reports the result.
     channel.connect().catch(() => {});
   }

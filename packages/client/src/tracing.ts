@@ -4,7 +4,7 @@ import { tracingChannel } from "node:diagnostics_channel";
 import { EtcdError } from "@etcd-ts/api";
 import { type MetadataEntries, StatusCode } from "@etcd-ts/grpc";
 import { Code } from "./errors.js";
-import type { CallReceiver, ConnectionCall } from "./transport.js";
+import type { CallReceiver, Connection, ConnectionCall } from "./transport.js";
 
 /** The message of the tracing channel `etcd-ts:call`. It is one object for all events of a call. */
 export interface TracedCall {
@@ -12,9 +12,14 @@ export interface TracedCall {
   readonly method: string;
   /** It begins empty. What a subscriber of `start` puts here, such as `traceparent`, is sent with every attempt. */
   readonly headers: Record<string, string>;
+  /** The server that has responded, or that the last attempt went to. A Unix socket has its path as the address, and no port. */
+  readonly server?: { readonly address: string; readonly port?: number } | undefined;
   /** What the call has failed with. It is set from the event `error` on. */
   readonly error?: unknown;
 }
+
+/** Gets the connection that a call uses. */
+type OnConnection = (connection: Connection) => void;
 
 const channel = tracingChannel<unknown, TracedCall>("etcd-ts:call");
 const { start, end, asyncStart, asyncEnd, error } = channel;
@@ -34,13 +39,13 @@ export function isTraced(): boolean {
 export async function traced<T>(
   path: string,
   metadata: MetadataEntries | undefined,
-  work: (metadata: MetadataEntries) => Promise<T>,
+  work: (metadata: MetadataEntries, onConnection: OnConnection) => Promise<T>,
 ): Promise<T> {
   const call: TracedCall = { method: path.slice(1), headers: {} };
   let result: T | undefined;
   // The channel publishes what this function resolves with, so the response stays outside.
   await channel.tracePromise(async () => {
-    result = await work(withHeaders(metadata ?? [], call.headers));
+    result = await work(withHeaders(metadata ?? [], call.headers), ({ server }) => Object.assign(call, { server }));
   }, call);
   return result as T;
 }
@@ -50,10 +55,10 @@ export function tracedStream(
   path: string,
   metadata: MetadataEntries | undefined,
   receiver: CallReceiver,
-  open: (metadata: MetadataEntries, receiver: CallReceiver) => Promise<ConnectionCall>,
+  open: (metadata: MetadataEntries, receiver: CallReceiver, onConnection: OnConnection) => Promise<ConnectionCall>,
 ): Promise<ConnectionCall> {
   return new Promise((onOpen, onNotOpen) => {
-    const untilEnd = (all: MetadataEntries): Promise<void> =>
+    const untilEnd = (all: MetadataEntries, onConnection: OnConnection): Promise<void> =>
       new Promise((resolve, reject) => {
         const observed: CallReceiver = {
           onMessage: (message, mayKeep) => receiver.onMessage(message, mayKeep),
@@ -64,7 +69,7 @@ export function tracedStream(
             receiver.onEnd(status);
           },
         };
-        const opening = open(all, observed);
+        const opening = open(all, observed, onConnection);
         onOpen(opening);
         opening.catch(reject);
       });

@@ -57,6 +57,8 @@ export interface ConnectionCall {
 
 /** One server. */
 export interface Connection {
+  /** @internal See `TracedCall.server`. */
+  readonly server?: { readonly address: string; readonly port?: number } | undefined;
   /** Starts a call. Without a connection the call ends with UNAVAILABLE, possibly before this returns. */
   open(path: string, options: ConnectionCallOptions, receiver: CallReceiver): ConnectionCall;
 }

@@ -1,4 +1,4 @@
-import { auth, errorSpecs, watch } from "@etcd-ts/api";
+import { auth, errorSpecs, kv, watch } from "@etcd-ts/api";
 import type { WatchRequest, WatchResponseInit } from "@etcd-ts/api/etcdserverpb";
 import { describe, expect, it } from "vitest";
 import { EtcdClient } from "./client.js";
@@ -43,11 +43,12 @@ describe("watches", () => {
     await settle();
     expect(streams.length).toBe(1);
     const stream = streams[0]!;
+    accept(stream, 1n, 9);
+    await settle();
     expect(creates(stream)).toMatchObject([
       { watchId: 1n, startRevision: 0, fragment: true },
       { watchId: 2n, startRevision: 4, rangeEnd: new TextEncoder().encode("c") },
     ]);
-    accept(stream, 1n, 9);
     accept(stream, 2n, 9);
     stream.send({ header: { revision: 12 }, watchId: 2n, events: events(5, 12) });
     stream.send({ header: { revision: 13 }, watchId: 1n, events: events(13) });
@@ -107,10 +108,12 @@ describe("watches", () => {
     await settle();
     streams[0]!.end({ code: 14, message: "gone" });
     await server.clock.advance(2_000);
+    accept(streams[1]!, 4n, 40);
+    await settle();
     expect(creates(streams[1]!).map(({ startRevision }) => startRevision)).toEqual([10, 21, 16]);
     // Ids are not used again: a late answer to the first registration would be known as such.
     expect(creates(streams[1]!).map(({ watchId }) => watchId)).toEqual([4n, 5n, 6n]);
-    for (const id of [4n, 5n, 6n]) accept(streams[1]!, id, 40);
+    for (const id of [5n, 6n]) accept(streams[1]!, id, 40);
     streams[1]!.send({ header: { revision: 41 }, watchId: 6n, events: events(41) });
     streams[1]!.send({ header: { revision: 41 }, watchId: 3n, events: events(99) });
     expect(await revisionsOf(busy)).toEqual([10, 15]);
@@ -224,6 +227,8 @@ describe("watches", () => {
     expect([idle.waiting, busy.waiting]).toEqual([0, 1]);
     streams[0]!.end({ code: 14, message: "gone" });
     await server.clock.advance(2_000);
+    accept(streams[1]!, 3n, 30);
+    await settle();
     expect(creates(streams[1]!).map(({ startRevision }) => startRevision)).toEqual([21, 16]);
   });
 
@@ -305,5 +310,41 @@ describe("watches", () => {
     await settle();
     server.client.close();
     await expect(watcher.next()).rejects.toMatchObject({ code: 1 });
+  });
+});
+
+describe("watches at a proxy that assigns its own ids", () => {
+  it("are registered one at a time, and are known and cancelled by those ids", async () => {
+    const server = new ScriptedServer();
+    const streams = server.stream(watch.watch);
+    const [left, a, b] = ["left", "a", "b"].map((name) => server.client.watch(name));
+    await settle();
+    const stream = streams[0]!;
+    await left!.return();
+    for (const id of [0n, 1n, 2n]) {
+      await settle();
+      expect(creates(stream)).toHaveLength(Number(id) + 1);
+      accept(stream, id, 5);
+    }
+    for (const id of [0n, 1n, 2n])
+      stream.send({ header: { revision: 9 }, watchId: id, events: events(6 + Number(id)) });
+    expect([await revisionsOf(a!), await revisionsOf(b!)]).toEqual([[7], [8]]);
+    await a!.return();
+    await server.clock.advance(6_000);
+    expect(cancels(stream)).toEqual([0n, 1n]);
+    expect(stream.requests.filter(({ requestUnion }) => requestUnion?.kind === "progressRequest")).toEqual([]);
+  });
+
+  it("do not take their own start revision for one that the cluster has reached", async () => {
+    const server = new ScriptedServer();
+    const streams = server.stream(watch.watch);
+    server.unary(kv.range, { header: { clusterId: 7n, revision: 5 } });
+    const watcher = server.client.watch("k", { startRevision: 6 });
+    await settle();
+    accept(streams[0]!, 0n, 6);
+    await settle();
+    streams[0]!.end({ code: 14, message: "gone" });
+    await server.clock.advance(100);
+    expect([watcher.ended, creates(streams[1]!)]).toMatchObject([false, [{ startRevision: 6 }]]);
   });
 });

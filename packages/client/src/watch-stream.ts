@@ -3,8 +3,10 @@
  *  Every registration of a watch gets an id of its own, never used again on this client, so that late responses to an
  *  earlier one are recognised. A refused registration comes back without an id; servers respond to registrations in
  *  order, which identifies it.
+ *  Go's grpc-proxy assigns its own ids, from 0, and confirms registrations in any order. So registrations are sent one
+ *  at a time until a response has shown that the server keeps the client's ids.
  *  A watch that has seen anything resumes on a new stream only after a read has shown that the cluster's history is
- *  still the same. A stream whose member stops responding moves to another member.
+ *  still the same. A stream whose member stops responding or applying writes moves to another member.
  *  Source: etcd client/v3/watch.go; server/etcdserver/api/v3rpc/watch.go.
  */
 
@@ -43,14 +45,27 @@ export interface WatchStreamOptions {
   readonly metadata?: MetadataEntries | undefined;
 }
 
+/** One request to watch, on one stream. */
+interface Registration {
+  readonly watcher: Watcher;
+  readonly id: bigint;
+  /** The id that the server has confirmed. */
+  serverId?: bigint;
+}
+
 export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resume"> {
   readonly #caller: Caller;
   readonly #options: WatchStreamOptions;
-  /** All that have not ended, in the order they were added, with the id of their registration on this stream. */
-  readonly #watchers: Map<Watcher, bigint | undefined> = new Map();
+  /** All that have not ended, in the order they were added, with their registration on this stream. */
+  readonly #watchers: Map<Watcher, Registration | undefined> = new Map();
+  /** The confirmed watches, by the server's id. */
   readonly #byId: Map<bigint, Watcher> = new Map();
-  /** Ids of registrations that the server has not confirmed, in the order sent. */
-  #pendingIds: bigint[] = [];
+  /** Registrations that the server has not confirmed, in the order sent. */
+  #pending: Registration[] = [];
+  /** Watches that wait for the pending registration to be confirmed. */
+  readonly #unsent: Set<Watcher> = new Set();
+  /** It is undefined until the server has confirmed a registration on this stream. */
+  #keepsIds: boolean | undefined;
   /** Watches that may not be registered on this stream until their history is verified. */
   readonly #unverified: Set<Watcher> = new Set();
   #nextId = 1n;
@@ -73,6 +88,11 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
 
   get isEmpty(): boolean {
     return this.#watchers.size === 0;
+  }
+
+  /** Servers that assign their own ids ignore progress requests, and Go's grpc-proxy logs an error for each. */
+  get reportsProgress(): boolean {
+    return this.#keepsIds !== false;
   }
 
   add(watcher: Watcher): void {
@@ -104,11 +124,11 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
    */
   requestProgress(): void {
     this.#progressWanted = true;
-    this.#askProgress();
+    if (this.#unsent.size === 0) this.#askProgress();
   }
 
   #askProgress(): void {
-    this.#send({ requestUnion: { kind: "progressRequest", value: {} } });
+    if (this.reportsProgress) this.#send({ requestUnion: { kind: "progressRequest", value: {} } });
   }
 
   endAll(error: unknown): void {
@@ -189,9 +209,19 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
         this.#silentSince = undefined;
         health.suspect(connection);
       }
-      if (health.shouldLeave(connection)) this.#restart(unavailable("the member does not respond"));
-      else this.#checkHealthLater(connection);
+      if (health.shouldLeave(connection)) return this.#restart(unavailable("the member does not respond"));
+      if (!this.#isStalled(connection)) return this.#checkHealthLater(connection);
+      health.suspect(connection);
+      this.#restart(unavailable("the member is behind the others"));
     });
+  }
+
+  /** The probes read a watched key, so that they are not denied. */
+  #isStalled(connection: Connection): boolean {
+    const [watcher] = this.#watchers.keys();
+    const probe = (member: Connection): Promise<boolean> =>
+      this.#caller.probe(member, watcher?.key, this.#options.metadata);
+    return this.#caller.stalls.isStalled(connection, probe, progressMs);
   }
 
   #askProgressLater(): void {
@@ -202,19 +232,40 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
   }
 
   #register(watcher: Watcher): void {
-    const id = this.#nextId++;
-    this.#watchers.set(watcher, id);
-    this.#byId.set(id, watcher);
-    this.#pendingIds.push(id);
-    this.#send({ requestUnion: { kind: "createRequest", value: watcher.createRequest(id) } });
+    if (!this.#maySend) return void this.#unsent.add(watcher);
+    const registration = { watcher, id: this.#nextId++ };
+    this.#watchers.set(watcher, registration);
+    this.#pending.push(registration);
+    this.#send({ requestUnion: { kind: "createRequest", value: watcher.createRequest(registration.id) } });
+  }
+
+  get #maySend(): boolean {
+    return this.#keepsIds === true || this.#pending.length === 0;
+  }
+
+  #registerUnsent(): void {
+    if (this.#unsent.size === 0) return;
+    for (const watcher of this.#unsent) {
+      if (!this.#maySend) return;
+      this.#unsent.delete(watcher);
+      this.#register(watcher);
+    }
+    if (this.#progressWanted) this.#askProgress();
   }
 
   #unregister(watcher: Watcher): void {
-    const id = this.#watchers.get(watcher);
-    if (id === undefined) return;
+    this.#unsent.delete(watcher);
+    const registration = this.#watchers.get(watcher);
+    if (registration === undefined) return;
     this.#watchers.set(watcher, undefined);
-    this.#byId.delete(id);
-    this.#send({ requestUnion: { kind: "cancelRequest", value: { watchId: id } } });
+    // Without an id, the watch is cancelled when it is confirmed.
+    const id = this.#keepsIds === true ? registration.id : registration.serverId;
+    if (id !== undefined) this.#cancel(id);
+  }
+
+  #cancel(watchId: bigint): void {
+    this.#byId.delete(watchId);
+    this.#send({ requestUnion: { kind: "cancelRequest", value: { watchId } } });
   }
 
   #send(request: WatchRequestInit): void {
@@ -233,10 +284,8 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
   }
 
   #onProgress(header: ResponseHeader): void {
-    const [firstPending = this.#nextId] = this.#pendingIds;
-    for (const [id, watcher] of this.#byId) {
-      // The server has not seen this registration yet, so the progress says nothing about it.
-      if (id >= firstPending) continue;
+    // The progress says nothing about the registrations that the server has not confirmed.
+    for (const watcher of this.#byId.values()) {
       watcher.progressed(header);
       if (this.#progressWanted) watcher.tellProgress(header);
     }
@@ -244,12 +293,23 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
   }
 
   #onCreated(response: WireWatchResponse): void {
-    const id = this.#pendingIds.shift();
-    const watcher = id === undefined ? undefined : this.#byId.get(id);
-    if (response.canceled || response.watchId !== id) return this.#onCanceled(watcher, response);
-    if (this.#unverified.size === 0) this.#failures = 0;
-    this.#wasServed = true;
-    watcher?.registered(response.header ?? createResponseHeader());
+    const registration = this.#pending.shift();
+    if (registration === undefined) return;
+    const { watcher } = registration;
+    const isWanted = this.#watchers.get(watcher) === registration;
+    if (response.canceled) this.#onCanceled(isWanted ? watcher : undefined, response);
+    else {
+      if (!isWanted && this.#keepsIds !== true) this.#cancel(response.watchId);
+      this.#keepsIds ??= response.watchId === registration.id;
+      if (this.#unverified.size === 0) this.#failures = 0;
+      this.#wasServed = true;
+      if (isWanted) {
+        registration.serverId = response.watchId;
+        this.#byId.set(response.watchId, watcher);
+        watcher.registered(response.header ?? createResponseHeader());
+      }
+    }
+    this.#registerUnsent();
   }
 
   #onCanceled(watcher: Watcher | undefined, response: WireWatchResponse): void {
@@ -268,7 +328,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
 
   /** The server knows no such watch any more. */
   #ended(watcher: Watcher, error: Error, header: ResponseHeader | undefined): void {
-    const id = this.#watchers.get(watcher);
+    const id = this.#watchers.get(watcher)?.serverId;
     if (id !== undefined) this.#byId.delete(id);
     this.#watchers.set(watcher, undefined);
     watcher.end(error, header);
@@ -293,7 +353,9 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
     this.#silentSince = undefined;
     this.#unverified.clear();
     this.#byId.clear();
-    this.#pendingIds = [];
+    this.#pending = [];
+    this.#unsent.clear();
+    this.#keepsIds = undefined;
     for (const watcher of this.#watchers.keys()) this.#watchers.set(watcher, undefined);
   }
 

@@ -72,6 +72,7 @@ export class WatchClient {
         if (stream.isEmpty && this.#streams.get(name) === stream) this.#streams.delete(name);
       },
       requestProgress: () => stream.requestProgress(),
+      reportsProgress: () => stream.reportsProgress,
       setBusy: this.#setBusy,
       onInterrupted: (error) => options.onInterrupted?.(error),
     });

@@ -46,6 +46,8 @@ export interface WatcherHost {
   readonly setBusy?: (isBusy: boolean) => void;
   /** Requests progress for the watches of the stream. */
   requestProgress?(): void;
+  /** @internal Whether the server responds to progress requests. */
+  reportsProgress?(): boolean;
   /** Observes the registration, which may happen many times. */
   onRegister?(request: WatchCreateRequestInit): void;
   onRegistered?(header: ResponseHeader): void;
@@ -143,6 +145,11 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     this.#host.requestProgress?.();
   }
 
+  /** @internal It is false once a registration has shown that the server ignores progress requests. */
+  get reportsProgress(): boolean {
+    return this.#host.reportsProgress?.() ?? true;
+  }
+
   /** Responses that wait for the consumer. */
   get waiting(): number {
     return this.#queue.size;
@@ -160,7 +167,8 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
   registered(header: ResponseHeader): void {
     const error = this.history.otherCluster(header);
     if (error !== undefined) return this.end(error);
-    this.history.sawHeader(header);
+    // For a watch that joins another, Go's grpc-proxy makes up a header with the start revision, which may not exist yet.
+    if (header.clusterId !== 0n || header.revision !== this.#nextRevision) this.history.sawHeader(header);
     // Events after this revision are delivered, whether or not the stream lives to deliver the first.
     if (this.#nextRevision === 0) this.#nextRevision = header.revision + 1;
     this.#header = header;

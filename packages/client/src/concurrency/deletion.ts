@@ -44,7 +44,9 @@ export function waitForDeletion(
         for (const key of keys) {
           const watcher = client.watch(key, { ...options, startRevision: after.revision + 1 });
           watcher.created.then(({ revision, clusterId }) => {
-            if (revision < after.revision || clusterId !== after.clusterId) readAgainAfter(behindMs);
+            // Go's grpc-proxy may leave the cluster's ID out.
+            if (revision < after.revision || (clusterId !== 0n && clusterId !== after.clusterId))
+              readAgainAfter(behindMs);
           }, onError);
           watcher
             .events()

@@ -5,7 +5,7 @@ import { brand } from "@etcd-ts/api";
 import { warnOnce } from "../ignored-options.js";
 import { toBytes, toText } from "../keys.js";
 import { check, is, type Rule } from "../options.js";
-import { isStandardSchema, parse, type StandardSchema } from "./standard-schema.js";
+import { handled, isStandardSchema, parse, type StandardSchema } from "./standard-schema.js";
 
 /**
  * `decode` throws for bytes that are not a valid value. `get` then rejects with an `InvalidValueError`; loops skip the
@@ -18,6 +18,8 @@ export interface Codec<T, Input = T> {
   decode(bytes: Uint8Array): T;
   /** What is read can differ from what was written, also in its type. Writes then resolve with the value as it is read. */
   readonly transforms?: boolean;
+  /** @internal `decode` may return a promise although its type shows none. The keyspace then waits for the value. */
+  readonly hidesPromises?: boolean;
 }
 
 /** A stored value that the keyspace's codec cannot decode. `cause` is what the codec threw. */
@@ -57,7 +59,7 @@ export function json<Output, Input = Output>(
 ): Codec<Promise<Output>, Input> & { readonly transforms: true };
 /**
  * JSON that a Standard Schema checks, such as one of zod or Valibot. Writes take the schema's input and store it as it is. Reads
- * give the schema's output. An asynchronous schema checks only what is read, and the values are promises.
+ * give the schema's output. An asynchronous check cannot stop a write, but reads wait for it.
  */
 export function json<Output, Input = Output>(
   schema: StandardSchema<Input, Output>,
@@ -68,12 +70,16 @@ export function json<Output, Input = Output>(
  */
 export function json<T>(validate?: (value: unknown) => T): Codec<T>;
 export function json(given?: StandardSchema | ((value: unknown) => unknown)): Codec<unknown> {
-  if (isStandardSchema(given)) return { ...json((value) => parse(given, value)), transforms: true };
+  if (isStandardSchema(given)) {
+    const hidesPromises = !("async" in given && given.async === true);
+    return { ...json((value) => parse(given, value)), transforms: true, hidesPromises };
+  }
   // Plain JavaScript callers may pass null for no validator.
   const validate = given ?? undefined;
   if (validate !== undefined) check("the argument of json", validate, validatorRule);
   return {
     encode: (value) => {
+      if (types.isPromise(value)) throw new TypeError("a promise has no JSON form; await it first");
       const encoded = JSON.stringify(value);
       if (encoded === undefined) throw new TypeError(`${typeof value} has no JSON form`);
       // A replacer is slow, so it runs only where a collection may have been lost.
@@ -94,13 +100,6 @@ const validatorRule: Rule = { ...is.function, expected: "a Standard Schema or a 
 function warnOfCollection(_key: string, value: unknown): unknown {
   if (types.isMap(value)) warnOnce("json stores a Map as {}", "write Object.fromEntries(map)");
   if (types.isSet(value)) warnOnce("json stores a Set as {}", "write [...set]");
+  if (types.isPromise(value)) warnOnce("json stores a promise as {}", "await it first");
   return value;
-}
-
-/**
- * A promise that is never awaited, such as that of a change's previous value, must not end the process when it rejects.
- */
-function handled<T>(result: T): T {
-  if (typeof (result as PromiseLike<unknown> | undefined)?.then === "function") Promise.resolve(result).catch(() => {});
-  return result;
 }

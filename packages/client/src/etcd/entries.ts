@@ -1,8 +1,11 @@
 /** Turns a keyspace's keys and values into bytes, and stored pairs and events into entries and changes. */
 
+import { types } from "node:util";
 import { type Event, Event_EventType, type KeyValue } from "@etcd-ts/api/mvccpb";
+import { bounded, type Wait } from "../bounds.js";
 import { toText } from "../keys.js";
 import { check, is } from "../options.js";
+import type { ClientClock } from "../transport.js";
 import { type Codec, InvalidValueError } from "./codec.js";
 
 /** A key with its value, as it was read or written. In JSON, its `lease` is a decimal string. */
@@ -32,7 +35,12 @@ const toJSON: PropertyDescriptor = {
   configurable: true,
 };
 
-export function entryOf<T>(fields: Entry<T>): Entry<T> {
+/** The pairs that the events have written. */
+export function pairsPutBy(events: readonly Event[]): (KeyValue | undefined)[] {
+  return events.map(({ type, kv }) => (type === Event_EventType.DELETE ? undefined : kv));
+}
+
+function entryOf<T>(fields: Entry<T>): Entry<T> {
   return Object.defineProperty(fields, "toJSON", toJSON);
 }
 
@@ -40,8 +48,17 @@ export class Entries<T> {
   readonly prefix: string;
   readonly #codec: Codec<T, unknown>;
   readonly #onInvalid: (error: InvalidValueError) => void;
+  readonly #clock: ClientClock;
+  /** What `prepare` has made of each pair's value. */
+  readonly #prepared: WeakMap<KeyValue, { readonly value: T } | { readonly cause: unknown }> = new WeakMap();
 
-  constructor(prefix: string, codec: Codec<T, unknown>, onInvalid: (error: InvalidValueError) => void) {
+  constructor(
+    prefix: string,
+    codec: Codec<T, unknown>,
+    onInvalid: (error: InvalidValueError) => void,
+    clock: ClientClock,
+  ) {
+    this.#clock = clock;
     this.prefix = prefix;
     this.#codec = codec;
     this.#onInvalid = onInvalid;
@@ -65,10 +82,40 @@ export class Entries<T> {
     return this.#codec.transforms === true ? this.#codec.decode(this.encode(key, value)) : (value as T);
   }
 
+  /** Waits for a result of `asRead`. The write has been done by then, so a check that fails or takes too long leaves its promise. */
+  async written(fields: Entry<T>, wait: Wait): Promise<Entry<T>> {
+    const { value } = fields;
+    if (this.#codec.hidesPromises !== true || !types.isPromise(value)) return entryOf(fields);
+    return bounded(this.#clock, wait, (bounds) => bounds.race(value)).then(
+      (resolved) => entryOf({ ...fields, value: resolved as T }),
+      () => entryOf(fields),
+    );
+  }
+
+  /** Pairs must go through this before they are decoded. It returns a promise if a schema's asynchronous checks are under way. */
+  prepare(pairs: readonly (KeyValue | undefined)[], wait: Wait): Promise<unknown> | undefined {
+    if (this.#codec.hidesPromises !== true) return undefined;
+    const checks = pairs.flatMap((kv) => (kv && this.#prepare(kv)) ?? []);
+    return checks.length === 0 ? undefined : bounded(this.#clock, wait, (bounds) => bounds.race(Promise.all(checks)));
+  }
+
+  #prepare(kv: KeyValue): Promise<void> | undefined {
+    const keep = (value: unknown): undefined => void this.#prepared.set(kv, { value: value as T });
+    const fail = (cause: unknown): undefined => void this.#prepared.set(kv, { cause });
+    try {
+      const value = this.#codec.decode(kv.value);
+      return types.isPromise(value) ? value.then(keep, fail) : keep(value);
+    } catch (cause) {
+      return fail(cause);
+    }
+  }
+
   /** Throws `InvalidValueError`. */
   decode(kv: KeyValue): Entry<T> {
     try {
-      const value = this.#codec.decode(kv.value);
+      const prepared = this.#prepared.get(kv);
+      if (prepared !== undefined && "cause" in prepared) throw prepared.cause;
+      const value = prepared === undefined ? this.#codec.decode(kv.value) : prepared.value;
       return entryOf({ key: this.#nameOf(kv), value, revision: kv.modRevision, lease: kv.lease });
     } catch (cause) {
       throw new InvalidValueError(toText(kv.key), kv.modRevision, cause);
@@ -89,9 +136,11 @@ export class Entries<T> {
     return { key: this.#nameOf(kv), revision: kv.modRevision };
   }
 
-  async *changes(events: AsyncIterable<Event>): AsyncGenerator<Change<T>, void, undefined> {
+  async *changes(events: AsyncIterable<Event>, wait: Wait): AsyncGenerator<Change<T>, void, undefined> {
     for await (const { type, kv, prevKv } of events) {
       if (kv === undefined) continue;
+      const checking = this.prepare([type === Event_EventType.DELETE ? undefined : kv, prevKv], wait);
+      if (checking !== undefined) await checking;
       const before = this.#previous(prevKv);
       if (type === Event_EventType.DELETE) {
         yield { type: "delete", key: this.#nameOf(kv), revision: kv.modRevision, ...before };

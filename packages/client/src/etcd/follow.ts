@@ -8,6 +8,7 @@ import { HistoryChangedError } from "../history-check.js";
 import { toText } from "../keys.js";
 import { backOff, isTemporary, throwIfOver } from "../persist.js";
 import type { LoopCall } from "../whole-call.js";
+import { type Entries, pairsPutBy } from "./entries.js";
 import { persistentPages } from "./reads.js";
 
 /** The values of a keyspace by key, as they were at a revision. */
@@ -27,6 +28,8 @@ interface Followed<V> {
   /** Only the keys whose names start with this are followed. */
   readonly part?: string | undefined;
   readonly read: ReadPair<V>;
+  /** It is awaited before `read` gets the pairs. */
+  readonly prepare?: Entries<unknown>["prepare"];
 }
 
 /** A key as it was last seen. */
@@ -84,6 +87,7 @@ async function* followStream<V>(
     prefix,
     part = "",
     read,
+    prepare,
     seen,
     metadata,
   }: Followed<V> & Pick<LoopCall, "metadata"> & { readonly seen: Map<string, Seen<V>> },
@@ -111,12 +115,14 @@ async function* followStream<V>(
   for await (const { header, kvs } of persistentPages(client, prefix + part, range)) {
     if (header.clusterId !== created.clusterId || header.revision < created.revision) return;
     if (revision === 0) revision = header.revision;
+    await prepare?.(kvs, range);
     for (const kv of kvs) apply(kv, { isDeleted: false });
   }
   for (const name of seen.keys()) if (!values.has(name)) seen.delete(name);
   yield { values: new Map(values), revision };
   let [shown, latest] = [revision, revision];
   for await (const { events } of watcher) {
+    await prepare?.(pairsPutBy(events), range);
     for (const { type, kv } of events) {
       if (kv === undefined || kv.modRevision <= revision) continue;
       apply(kv, { isDeleted: type === Event_EventType.DELETE });

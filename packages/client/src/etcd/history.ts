@@ -1,7 +1,8 @@
 /** The past changes of one key, replayed by a watch. */
 
-import { isEtcdError } from "@etcd-ts/api";
+import { EtcdError, isEtcdError } from "@etcd-ts/api";
 import { type Event, Event_EventType } from "@etcd-ts/api/mvccpb";
+import { StatusCode } from "@etcd-ts/grpc";
 import type { EtcdClient } from "../client.js";
 import { isCompactedError } from "../errors.js";
 import type { Timer } from "../transport.js";
@@ -29,7 +30,12 @@ export async function* keyHistory(
         hasYielded = true;
         yield { type: Event_EventType.PUT, kv: oldest, prevKv: undefined };
       }
-      for await (const event of replay(client, key, compacted + 1, kvs[0]?.modRevision ?? header.revision, call)) {
+      const revisions = {
+        first: compacted + 1,
+        last: kvs[0]?.modRevision ?? header.revision,
+        endsWithEvent: kvs.length > 0,
+      };
+      for await (const event of replay(client, key, revisions, call)) {
         hasYielded = true;
         yield event;
       }
@@ -42,12 +48,11 @@ export async function* keyHistory(
   }
 }
 
-/** The events of the revisions `first` to `last`, both included. */
+/** The events of the revisions `first` to `last`, both included. Without an event at `last`, only progress shows the end. */
 async function* replay(
   client: EtcdClient,
   key: string,
-  first: number,
-  last: number,
+  { first, last, endsWithEvent }: { readonly first: number; readonly last: number; readonly endsWithEvent: boolean },
   call: LoopCall,
 ): AsyncGenerator<Event, void, undefined> {
   if (first > last) return;
@@ -63,11 +68,17 @@ async function* replay(
   };
   askLater();
   try {
+    await watcher.created;
+    if (!endsWithEvent && !watcher.reportsProgress) {
+      const message = "the history of an absent key needs progress requests, which this server or proxy ignores";
+      throw new EtcdError({ code: StatusCode.unimplemented, message, unprocessed: true });
+    }
     for await (const { header, events } of watcher) {
       yield* events.filter(({ kv }) => kv !== undefined && kv.modRevision <= last);
       if ((events.at(-1)?.kv?.modRevision ?? header.revision) >= last) return;
     }
   } finally {
     timer?.cancel();
+    watcher.end();
   }
 }

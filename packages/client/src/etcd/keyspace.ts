@@ -11,7 +11,7 @@ import { type Compare, compare, type ExpiringOp, type Op, op } from "../ops.js";
 import { check, checkOptions, is } from "../options.js";
 import { beforeWrite, loopCall, wholeCall } from "../whole-call.js";
 import type { Codec, InvalidValueError } from "./codec.js";
-import { type Change, Entries, type Entry, entryOf, type ListedKey } from "./entries.js";
+import { type Change, Entries, type Entry, type ListedKey } from "./entries.js";
 import { checkExpiry, type ExpiryOptions, expiringTxn } from "./expiry.js";
 import { type FollowedState, followPrefix, valuesOf } from "./follow.js";
 import { keyHistory } from "./history.js";
@@ -24,6 +24,7 @@ import {
   type PrefixOptions,
 } from "./listing.js";
 import { checkDeleteAll, rulesOf } from "./method-rules.js";
+import { guardPromise } from "./promised-value.js";
 import { currentAndLaterEvents, readKeys, watchEvents } from "./reads.js";
 import { UpdateQueue } from "./update-queue.js";
 import { openView, type View } from "./view.js";
@@ -105,14 +106,16 @@ export class Keyspace<T, Input = T> {
     const { onInvalid = warnOfInvalid } = checkOptions("keyspace", options, rulesOf.keyspace);
     this.#misplacedExpiry = (["ttl", "lease"] as const).find((name) => (options as ExpiryOptions)[name]);
     this.#client = client;
-    this.#entries = new Entries(check("the prefix", prefix, is.name), codec, onInvalid);
+    this.#entries = new Entries(check("the prefix", prefix, is.name), codec, onInvalid, client.clock);
     this.#listing = new Listing(client, this.#entries);
   }
 
   /** Reads a key now, or as it was at `revision`. Rejects with `InvalidValueError` when the value cannot be decoded. */
   async get(key: string, options: CallOptions & { readonly revision?: number } = {}): Promise<Entry<T> | undefined> {
-    const { kvs } = await this.#client.kv.get(this.#entries.fullKey(key), checkOptions("get", options, rulesOf.get));
-    return this.#decode(kvs[0]);
+    const name = this.#entries.fullKey(key);
+    const checked = checkOptions("get", options, rulesOf.get);
+    const call = wholeCall(this.#client.clock, checked);
+    return this.#decode((await this.#client.kv.get(name, checked)).kvs[0], call);
   }
 
   /** The entry of each key, or undefined, in the order of the keys and all at one revision. Rejects as `get` does. */
@@ -122,8 +125,10 @@ export class Keyspace<T, Input = T> {
   ): Promise<(Entry<T> | undefined)[]> {
     const names = check("the keys", keys, is.array).map((key) => this.#entries.fullKey(key));
     const checked = checkOptions("getMany", options, rulesOf.getMany);
-    const pairs = await readKeys(this.#client, names, checked, wholeCall(this.#client.clock, checked));
-    return pairs.map((kv) => this.#decode(kv));
+    const call = wholeCall(this.#client.clock, checked);
+    const pairs = await readKeys(this.#client, names, checked, call);
+    await this.#entries.prepare(pairs, call);
+    return pairs.map((kv) => kv && this.#entries.decode(kv));
   }
 
   /** The number of keys, including those whose values cannot be decoded. */
@@ -168,10 +173,14 @@ export class Keyspace<T, Input = T> {
     this.#checkNoExpiryIsLost({ ttl, lease });
     const name = check("the key", key, is.name);
     const read = this.#entries.asRead(name, value);
+    const wait = wholeCall(this.#client.clock, {
+      signal: call.signal,
+      timeoutMs: call.timeoutMs ?? this.#client.timeoutMs,
+    });
     if (ifRevision === undefined && ttl === undefined) {
       const [fullKey, bytes] = [this.#entries.fullKey(name), this.#entries.encode(name, value)];
       const { header } = await this.#client.kv.put(fullKey, bytes, { ...call, lease });
-      return entryOf({ key: name, value: read, revision: header.revision, lease });
+      return this.#entries.written({ key: name, value: read, revision: header.revision, lease }, wait);
     }
     const txn = {
       compare: ifRevision === undefined ? [] : [this.compare.revision(name, ifRevision)],
@@ -179,12 +188,8 @@ export class Keyspace<T, Input = T> {
     };
     const { response, leases } = await expiringTxn(this.#client, txn, call);
     if (!response.succeeded) return undefined;
-    return entryOf({
-      key: name,
-      value: read,
-      revision: response.header.revision,
-      lease: leases.get(ttl ?? 0) ?? lease,
-    });
+    const { revision } = response.header;
+    return this.#entries.written({ key: name, value: read, revision, lease: leases.get(ttl ?? 0) ?? lease }, wait);
   }
 
   /**
@@ -220,9 +225,10 @@ export class Keyspace<T, Input = T> {
         try {
           const [kv] = (await beforeWrite(this.#client.kv.get(name, call), call)).kvs;
           // The callback gets a copy of its own, because it may change it.
-          const copy = this.#decode(kv && { ...kv, value: kv.value.slice() });
-          const value = await queue.runCallback(() => bounds.race(Promise.resolve(change(copy?.value))));
-          if (value === undefined) return this.#decode(kv);
+          const copy = await beforeWrite(this.#decode(kv && { ...kv, value: kv.value.slice() }, call), call);
+          const current = guardPromise(copy?.value, name);
+          const value = await queue.runCallback(() => bounds.race(Promise.resolve(change(current))));
+          if (value === undefined) return this.#decode(kv, call);
           if (queue.mustGiveWay) continue;
           const lease = ttl === undefined ? (given ?? kv?.lease) : undefined;
           const written = await this.put(key, value, { ...call, ifRevision: kv?.modRevision ?? 0, lease, ttl });
@@ -306,7 +312,7 @@ export class Keyspace<T, Input = T> {
   history(key: string, wait: CallOptions = {}): Loop<Change<T>> {
     const name = this.#entries.fullKey(key);
     return loopCall(this.#client.clock, checkOptions("history", wait, rulesOf.history), (call) =>
-      this.#entries.changes(keyHistory(this.#client, name, call)),
+      this.#entries.changes(keyHistory(this.#client, name, call), call),
     );
   }
 
@@ -350,8 +356,9 @@ export class Keyspace<T, Input = T> {
     const { keepLastValid, prefix: part, ...wait } = checkOptions("follow", options, rulesOf.follow);
     const read = (kv: KeyValue, last: { readonly value: T } | undefined): { readonly value: T } | undefined =>
       this.#entries.decodeValid(kv) ?? (keepLastValid === true ? last : undefined);
+    const prepare = this.#entries.prepare.bind(this.#entries);
     return loopCall(this.#client.clock, wait, (call) =>
-      show(followPrefix(this.#client, { prefix: this.#entries.prefix, part, read }, call)),
+      show(followPrefix(this.#client, { prefix: this.#entries.prefix, part, read, prepare }, call)),
     );
   }
 
@@ -368,11 +375,13 @@ export class Keyspace<T, Input = T> {
     return loopCall(this.#client.clock, options, (call) =>
       this.#entries.changes(
         events(this.#client, key, { ...call, ...range, startRevision: fromRevision, prevKv: true }),
+        call,
       ),
     );
   }
 
-  #decode(kv: KeyValue | undefined): Entry<T> | undefined {
+  async #decode(kv: KeyValue | undefined, call: CallOptions): Promise<Entry<T> | undefined> {
+    await this.#entries.prepare([kv], call);
     return kv === undefined ? undefined : this.#entries.decode(kv);
   }
 }

@@ -5,6 +5,7 @@ import type { KeyValue } from "@etcd-ts/api/mvccpb";
 import type { CallOptions, WithHeader } from "../caller.js";
 import type { EtcdClient } from "../client.js";
 import { pageLimit, type ReadOptions } from "../kv.js";
+import { wholeCall } from "../whole-call.js";
 import { cursorOf, keyOfCursor } from "./cursor.js";
 import type { Entries, Entry, ListedKey } from "./entries.js";
 import { type KeyRange, rangeAfter, rangeOf, wireRangeOf } from "./key-range.js";
@@ -80,6 +81,7 @@ export class Listing<T> {
     for (let range = rangeOf(this.#entries.prefix, options); ; ) {
       const { header, kvs, more } = await this.#read(range, options, { ...call, limit, revision, keysOnly });
       if (revision <= 0) revision = header.revision;
+      if (!keysOnly) await this.#entries.prepare(kvs, call);
       for (const kv of kvs) {
         const item = this.#itemOf(kv, options);
         if (item === undefined) continue;
@@ -100,7 +102,9 @@ export class Listing<T> {
     const range = cursor === "" ? whole : rangeAfter(whole, keyOfCursor(cursor, listing), listing);
     const limit = Math.min(options.limit ?? defaultPageLimit, pageLimit);
     const read = { limit, revision, keysOnly, signal, timeoutMs, metadata };
+    const call = wholeCall(this.#client.clock, read);
     const { header, kvs, more } = await this.#read(range, options, read);
+    if (!keysOnly) await this.#entries.prepare(kvs, call);
     const last = more ? kvs.at(-1) : undefined;
     return {
       entries: kvs.flatMap((kv) => this.#itemOf(kv, options) ?? []),

@@ -28,7 +28,29 @@ export function isStandardSchema(value: unknown): value is StandardSchema {
 export function parse(schema: StandardSchema, value: unknown): unknown {
   const result = schema["~standard"].validate(value);
   // A promise of another realm, as under Jest, is no instance of Promise.
-  return "then" in result ? result.then(outputOf) : outputOf(result);
+  if (!("then" in result)) return outputOf(result);
+  const output = handled(result.then(outputOf));
+  throwWhatZodHasCaught(schema, value);
+  return output;
+}
+
+/**
+ * When a check of a synchronous schema throws, zod's `validate` returns a rejected promise, as if the schema were asynchronous.
+ * Its `safeParse` throws the check's error instead, and has an error of its own for an asynchronous check.
+ */
+function throwWhatZodHasCaught(schema: StandardSchema & { safeParse?(value: unknown): unknown }, value: unknown): void {
+  if (!("vendor" in schema["~standard"]) || schema["~standard"].vendor !== "zod") return;
+  try {
+    schema.safeParse?.(value);
+  } catch (error) {
+    if (!/synchronous parse/i.test(String(error))) throw error;
+  }
+}
+
+/** A promise that is never awaited, such as that of a change's previous value, must not end the process when it rejects. */
+export function handled<T>(result: T): T {
+  if (typeof (result as PromiseLike<unknown> | undefined)?.then === "function") Promise.resolve(result).catch(() => {});
+  return result;
 }
 
 function outputOf(result: Result<unknown>): unknown {

@@ -31,6 +31,11 @@ export class ViewState<T> {
     this.#options = options;
   }
 
+  /** The number of keys, including those whose values cannot be decoded. */
+  get keyCount(): number {
+    return this.#stored.size;
+  }
+
   apply(events: readonly Event[]): Change<T>[] {
     return events.flatMap(({ type, kv }) => {
       if (kv === undefined) return [];

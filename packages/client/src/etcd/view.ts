@@ -2,7 +2,8 @@
  * A copy of a keyspace in memory, kept up to date.
  *
  * As in `follow.ts`, each state is one read and the events of one unbroken stream, and a broken stream leads to a new read. Changes
- * of other keys send no event, so the view learns of their revisions from progress requests.
+ * of other keys send no event, so the view learns of their revisions from progress requests, or from reads where the
+ * server ignores those.
  */
 
 import { AsyncResource } from "node:async_hooks";
@@ -15,7 +16,7 @@ import { check, checkOptions, is, lenientCallRules } from "../options.js";
 import { backOff, boundedInScope, isTemporary } from "../persist.js";
 import type { Watcher } from "../watcher.js";
 import { sharedMetadata } from "../whole-call.js";
-import type { Change, Entries } from "./entries.js";
+import { type Change, type Entries, pairsPutBy } from "./entries.js";
 import { needsNewRead } from "./follow.js";
 import { persistentPages } from "./reads.js";
 import { RevisionWaits } from "./revision-waits.js";
@@ -76,6 +77,7 @@ class WatchedView<T> implements View<T> {
   readonly #client: EtcdClient;
   readonly #prefix: string;
   readonly #metadata: CallOptions["metadata"];
+  readonly #entries: Entries<T>;
   readonly #state: ViewState<T>;
   readonly #listeners: ViewListeners<T> = new ViewListeners();
   readonly #waits: RevisionWaits;
@@ -83,6 +85,9 @@ class WatchedView<T> implements View<T> {
   readonly #life: Bounds;
   /** It is 0 until the first read. */
   #revision = 0;
+  /** A read has shown the state at this revision, so events up to it are ignored. */
+  #readRevision = 0;
+  #isComparing = false;
   #confirmedAtMs = 0;
   /** It is set while the state follows a stream. */
   #watcher: Watcher | undefined;
@@ -92,9 +97,10 @@ class WatchedView<T> implements View<T> {
   constructor(client: EtcdClient, { entries, prefix, keepLastValid }: Viewed<T>, metadata: CallOptions["metadata"]) {
     this.#client = client;
     this.#prefix = prefix;
+    this.#entries = entries;
     this.#metadata = metadata;
     this.#life = new Bounds(client.clock, {});
-    this.#waits = new RevisionWaits(client.clock, () => this.#watcher?.requestProgress());
+    this.#waits = new RevisionWaits(client.clock, () => this.#requestProgress());
     const onThrown = (error: unknown): void => {
       if (this.#revision === 0) throw error;
       this.#listeners.failed(error);
@@ -230,10 +236,12 @@ class WatchedView<T> implements View<T> {
     for await (const { header, kvs } of persistentPages(this.#client, this.#prefix, range)) {
       if (header.clusterId !== created.clusterId || header.revision < created.revision) return;
       readRevision ||= header.revision;
+      await this.#entries.prepare(kvs, range);
       pages.push(kvs);
     }
     round.signal.throwIfAborted();
     const difference = this.#state.replace(pages.splice(0).flat(), readRevision);
+    this.#readRevision = readRevision;
     this.#confirmedAtMs = startedAtMs;
     this.#watcher = watcher;
     try {
@@ -241,8 +249,9 @@ class WatchedView<T> implements View<T> {
       onRead();
       void this.#confirm(round);
       for await (const { header, events } of watcher) {
+        await this.#entries.prepare(pairsPutBy(events), range);
         round.signal.throwIfAborted();
-        const later = events.filter(({ kv }) => (kv?.modRevision ?? 0) > readRevision);
+        const later = events.filter(({ kv }) => (kv?.modRevision ?? 0) > this.#readRevision);
         // The header of a response with events can be ahead of them.
         const revision = events.at(-1)?.kv?.modRevision ?? header.revision;
         this.#advance(Math.max(this.#revision, revision), this.#state.apply(later));
@@ -251,6 +260,31 @@ class WatchedView<T> implements View<T> {
       this.#watcher = undefined;
       this.#responseCountAtLoss = this.#client.responseCount;
     }
+  }
+
+  #requestProgress(): void {
+    const watcher = this.#watcher;
+    if (watcher === undefined || watcher.reportsProgress) return watcher?.requestProgress();
+    if (this.#isComparing) return;
+    this.#isComparing = true;
+    // After a failure, the waits ask again.
+    this.#compare(watcher)
+      .catch(() => {})
+      .finally(() => {
+        this.#isComparing = false;
+      });
+  }
+
+  /** The view is current if no key was written after its revision, and the number of keys is the same. */
+  async #compare(watcher: Watcher): Promise<void> {
+    const known = this.#revision;
+    const later = { prefix: true, minModRevision: known + 1, keysOnly: true, limit: 1 };
+    const call = { signal: this.#life.signal, metadata: this.#metadata, isBackground: true };
+    const { header, kvs, count } = await this.#client.kv.get(this.#prefix, { ...later, ...call });
+    const isUnchanged = kvs.length === 0 && count === this.#state.keyCount;
+    if (!isUnchanged || this.#watcher !== watcher || this.#revision !== known || header.revision <= known) return;
+    this.#readRevision = header.revision;
+    this.#advance(header.revision, []);
   }
 
   #advance(revision: number, changes: readonly Change<T>[]): void {
@@ -265,7 +299,7 @@ class WatchedView<T> implements View<T> {
    */
   async #confirm(round: Bounds): Promise<void> {
     const { signal } = round;
-    const read = { countOnly: true, signal, metadata: this.#metadata };
+    const read = { countOnly: true, signal, metadata: this.#metadata, isBackground: true };
     for (;;) {
       await this.#client.sleep(confirmationMs, signal);
       if (signal.aborted || this.#client.closing.aborted) return;
