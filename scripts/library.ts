@@ -12,7 +12,7 @@ import { build } from "rolldown";
 import { partsOf } from "../harness/packaging/manifests.js";
 import { repository } from "../harness/repository.js";
 import { isIncluded } from "./library/included.js";
-import { addCommonJs } from "./packing/commonjs.js";
+import { addCommonJs, addRequiredServer } from "./packing/commonjs.js";
 import { sourceMapComment, withRelativeImports } from "./packing/imports.js";
 import { bundledLicenses, licensesFile } from "./release/licenses.js";
 
@@ -53,4 +53,5 @@ for (const name of ["server", ...partsOf("server")]) {
   }
 }
 await addCommonJs(libOf("client"));
+addRequiredServer(libOf("server"));
 writeFileSync(join(repository, licensesFile), bundledLicenses().join("\n\n"));

@@ -22,7 +22,7 @@ import { manifestOf, partsOf } from "../harness/packaging/manifests.js";
 import { repository } from "../harness/repository.js";
 import { withDeprecations } from "./api/deprecation.js";
 import { supportedEntryPoints, unpromisedSubpath } from "./api/surface.js";
-import { addCommonJs } from "./packing/commonjs.js";
+import { addCommonJs, addRequiredServer } from "./packing/commonjs.js";
 import { withRelativeImports } from "./packing/imports.js";
 import { packedManifest } from "./packing/manifest.js";
 import { bundledLicenses, licensesFile } from "./release/licenses.js";
@@ -63,6 +63,7 @@ async function stage(): Promise<void> {
       edit(join(staged, types), withDeprecations);
   }
   if (name === "client") await addCommonJs(dist);
+  if (name === "server") addRequiredServer(dist);
   writeFileSync(join(staged, "package.json"), `${JSON.stringify(packedManifest(name), undefined, 2)}\n`);
 }
 

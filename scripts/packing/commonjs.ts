@@ -7,6 +7,18 @@ import { repository } from "../../harness/repository.js";
 import { copyDeclarations, specifierOf } from "./imports.js";
 import { clientEntryPoints, commonJsPath } from "./manifest.js";
 
+/**
+ * `directory` is a copy of the server's `dist`. Every supported Node can `require` its ES module, but TypeScript refuses that with
+ * `module: node16` (TS1479) unless the entry point is CommonJS.
+ */
+export function addRequiredServer(directory: string): void {
+  writeFileSync(join(directory, "index.cjs"), 'module.exports = require("./index.js");\n');
+  writeFileSync(
+    join(directory, "index.d.cts"),
+    '// @ts-ignore Node can require this ES module.\nexport * from "./index.js";\n',
+  );
+}
+
 /** `directory` is a copy of the client's `dist`, and gets the files in `cjs`. */
 export async function addCommonJs(directory: string): Promise<void> {
   const packages = join(repository, "packages");

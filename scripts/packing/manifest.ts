@@ -25,6 +25,15 @@ export function clientExport(directory: string, module: string): object {
   };
 }
 
+/** The file for `require` only loads the ES module, so that a program has one copy. */
+export function serverExport(directory: string): object {
+  return {
+    require: { types: `${directory}/index.d.cts`, default: `${directory}/index.cjs` },
+    types: `${directory}/index.d.ts`,
+    default: `${directory}/index.js`,
+  };
+}
+
 /** It names none of our other packages, because Yarn and Bun ask the registry even for `bundleDependencies`. */
 export function packedManifest(name: string): object {
   const { dependencies = {}, devDependencies: _, exports = {}, ...rest }: Manifest = manifestOf(name);
@@ -34,12 +43,16 @@ export function packedManifest(name: string): object {
     { types, default: code },
   ]);
   const manifest = { ...rest, dependencies: Object.fromEntries(libraries), exports: Object.fromEntries(compiled) };
+  // With `module: commonjs`, TypeScript 5 ignores `exports`, and reads `types` and `typesVersions`.
+  if (name === "server") {
+    const exported = { ...manifest.exports, ".": serverExport("./dist") };
+    return { ...manifest, exports: exported, types: "./dist/index.d.cts" };
+  }
   if (name !== "client") return manifest;
   const entryPoints = Object.entries(clientEntryPoints);
   return {
     ...manifest,
     exports: Object.fromEntries(entryPoints.map(([subpath, module]) => [subpath, clientExport("./dist", module)])),
-    // With `module: commonjs`, TypeScript 5 ignores `exports`.
     types: `${commonJsPath("./dist", "index")}.d.ts`,
     typesVersions: { "*": { "compat/etcd3": [`${commonJsPath("./dist", "compat/etcd3/index")}.d.ts`] } },
   };

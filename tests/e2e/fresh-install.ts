@@ -20,7 +20,7 @@ import { Member } from "../../harness/member.js";
 import { install, pack, run } from "../../harness/packaging/packed.js";
 import { repository } from "../../harness/repository.js";
 import { checkManagers } from "./install-managers.js";
-import { checkGitInstalls, checkTarball, lintTarballs } from "./install-package.js";
+import { checkGitInstalls, checkRequiredServer, checkTarball, lintTarballs } from "./install-package.js";
 
 interface Lockfile {
   readonly packages: Readonly<Record<string, { readonly version: string }>>;
@@ -117,6 +117,7 @@ async function checkPackages(checks: Checks, parent: string, { isAll }: { readon
   const server = projects.get("server") ?? "";
   console.log(`with ${releases(server).join(", ")}`);
   await checks.run("an embedded member", () => strictEqual(runScript(server, embedding), "green\n"));
+  await checks.run("the server's types in CommonJS", () => checkRequiredServer(server, "@etcd-ts/server"));
   await checks.run("the programs", () => checkPrograms(projects));
   await checks.run("the SDK's check for other systems", () => {
     const script = readFileSync(join(repository, "tests/e2e/packed-sdk.mjs"), "utf8");

@@ -71,6 +71,33 @@ function checkLibrary(project: string): void {
   const types = ["--types", "node", "--typeRoots", join(repository, "node_modules/@types")];
   const options = ["--strict", "--noEmit", "--module", "nodenext", "--target", "es2023", ...types];
   run(project, process.execPath, compiler, ...options, "readme.mts");
+  checkRequiredServer(project, "etcd-ts/server");
+}
+
+/** A CommonJS program in TypeScript compiles with the server's types, and runs. */
+export function checkRequiredServer(project: string, specifier: string): void {
+  const program = `
+    import { type EmbeddedEtcd, startEtcd } from "${specifier}";
+    // @ts-expect-error
+    const mistyped = () => startEtcd({ memory: 1 });
+    startEtcd({ memory: true }).then((etcd: EmbeddedEtcd) => etcd.close().then(() => console.log("closed")));
+  `;
+  writeFileSync(join(project, "required.cts"), program);
+  const compiler = join(repository, "node_modules/typescript/bin/tsc");
+  const types = ["--types", "node", "--typeRoots", join(repository, "node_modules/@types")];
+  run(
+    project,
+    process.execPath,
+    compiler,
+    "--strict",
+    "--module",
+    "node16",
+    "--target",
+    "es2023",
+    ...types,
+    "required.cts",
+  );
+  strictEqual(run(project, process.execPath, "required.cjs"), "closed\n");
 }
 
 /** The programs name the commit that npm has built them from. */

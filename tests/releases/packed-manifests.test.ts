@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { manifestOf } from "../../harness/packaging/manifests.js";
 import { repository } from "../../harness/repository.js";
-import { clientEntryPoints, clientExport, packedManifest } from "../../scripts/packing/manifest.js";
+import { clientEntryPoints, clientExport, packedManifest, serverExport } from "../../scripts/packing/manifest.js";
 
 const published = readdirSync(join(repository, "packages")).filter((name) => !manifestOf(name).private);
 const whole = JSON.parse(readFileSync(join(repository, "package.json"), "utf8"));
@@ -29,4 +29,9 @@ it("the whole package exports the client as the SDK's does, with CommonJS for re
     expect(whole.exports[`./client${subpath.slice(1)}`]).toEqual(clientExport("./packages/client/lib", module));
     expect(packedManifest("client").exports[subpath].require).toContain("/cjs/");
   }
+});
+
+it("the whole package exports the server as the server's does, with declarations for require", () => {
+  expect(whole.exports["./server"]).toEqual(serverExport("./packages/server/lib"));
+  expect(packedManifest("server").exports["."].require.types).toMatch(/\.d\.cts$/);
 });
