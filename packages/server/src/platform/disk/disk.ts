@@ -85,6 +85,10 @@ export class NodeDisk implements Disk {
   }
 
   async makeDirectory(path: string): Promise<void> {
+    if (process.platform === "win32")
+      throw new Error(
+        "a data directory does not work on Windows, where Node cannot sync a directory; a member with `memory` runs there",
+      );
     const first = await makeDirectories(path, this.calls).catch((error: NodeJS.ErrnoException) => {
       throw new DiskError("mkdir", error.path ?? path, codeOf(error), error);
     });
