@@ -90,7 +90,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
     return this.#watchers.size === 0;
   }
 
-  /** Servers that assign their own ids ignore progress requests, and Go's grpc-proxy logs an error for each. */
+  /** @internal Servers that assign their own ids ignore progress requests, and Go's grpc-proxy logs an error for each. */
   get reportsProgress(): boolean {
     return this.#keepsIds !== false;
   }
