@@ -3,16 +3,33 @@
 import { Buffer } from "node:buffer";
 import { EtcdError, kv, type Method, type Outcome, zeroByte } from "@etcd-ts/api";
 import { createResponseHeader, type ResponseHeader } from "@etcd-ts/api/etcdserverpb";
-import { GrpcError, type MetadataEntries, StatusCode, type UnaryRequest, unary } from "@etcd-ts/grpc";
+import {
+  GrpcError,
+  type MessageWriter,
+  type MetadataEntries,
+  StatusCode,
+  type UnaryRequest,
+  unary,
+} from "@etcd-ts/grpc";
 import { AsyncQueue } from "./async-queue.js";
 import { bounded, type Wait } from "./bounds.js";
 import { decodeCopy } from "./decode-copy.js";
-import { abortReason, Code, closedError, deadlineError } from "./errors.js";
+import { abortReason, Code, closedError, deadlineError, memberCode } from "./errors.js";
 import { hedge } from "./hedge.js";
 import { isUnserved, MemberHealth } from "./member-health.js";
-import { attemptsMax, isTransient, mayRetry, outageWaitMs, retryDelayMs, usualTimeoutMs } from "./retry.js";
+import {
+  attemptsMax,
+  backoffMs,
+  isOverload,
+  isTransient,
+  mayRetry,
+  outageWaitMs,
+  retryDelayMs,
+  usualTimeoutMs,
+} from "./retry.js";
 import { keyHeader, RetryPositions } from "./retry-positions.js";
-import { Tokens } from "./tokens.js";
+import { StallCheck } from "./stall-check.js";
+import { hasFixedAuthRevision, Tokens } from "./tokens.js";
 import { isTraced, traced, tracedStream } from "./tracing.js";
 import type { CallReceiver, CancelSignal, ClientClock, Connection, ConnectionCall, Transport } from "./transport.js";
 import { judgeAttempt, type Sending, WriteAttempts } from "./write-attempts.js";
@@ -27,6 +44,8 @@ export interface CallOptions {
   readonly metadata?: MetadataEntries | undefined;
   /** @internal Gets the trailers of a unary call that has succeeded. */
   readonly onTrailers?: ((trailers: MetadataEntries) => void) | undefined;
+  /** @internal A check that the SDK repeats by itself. It is not traced, because each would begin a trace of its own. */
+  readonly isBackground?: boolean | undefined;
 }
 
 /** A response whose header is there: every etcd server sends one. */
@@ -77,9 +96,7 @@ interface Received<Response> {
 }
 
 const requireLeaderEntry: readonly [string, string] = ["hasleader", "true"];
-/**
- * The most token renewals for one call. Permissions may change while it is in flight, but it must not retry forever.
- */
+/** The most times that one call replaces a token that the server does not know. */
 const renewalsMax = 3;
 /** The most new connections on which one call tries to get past a learner. */
 const redialsMax = 2;
@@ -103,6 +120,8 @@ export class Caller {
   readonly transport: Transport;
   readonly clock: ClientClock;
   readonly health: MemberHealth;
+  /** @internal */
+  readonly stalls: StallCheck;
   /** @internal See `EtcdClient.responseCount`. */
   responseCount = 0;
   readonly #options: CallerOptions;
@@ -114,17 +133,21 @@ export class Caller {
   readonly #tokens: Tokens;
   readonly #positions: RetryPositions | undefined;
   #busyCount = 0;
+  /** The logins in a row that overloaded members have refused, and the earliest time for the next one. */
+  #refusedLogins = 0;
+  #nextLoginAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: CallerOptions) {
     const { token, authenticate } = options;
     this.#options = options;
     this.transport = options.transport;
     this.clock = options.clock;
-    this.health = new MemberHealth(this.transport, this.clock, (connection) => this.#probe(connection));
+    this.health = new MemberHealth(this.transport, this.clock, (connection) => this.probe(connection));
+    this.stalls = new StallCheck(this.health, this.clock);
     this.#positions = options.retryWrites === true ? new RetryPositions(this.clock) : undefined;
     this.#tokens = new Tokens({
       token,
-      authenticate: authenticate === undefined ? undefined : () => authenticate(this),
+      authenticate: authenticate === undefined ? undefined : () => this.#logIn(authenticate),
     });
   }
 
@@ -162,10 +185,10 @@ export class Caller {
     rules: CallRules,
     options: CallOptions = {},
   ): Promise<WithHeader<Response>> {
-    if (!isTraced()) return this.#unary(method, request, rules, options);
+    if (!isTraced() || options.isBackground === true) return this.#unary(method, request, rules, options);
     const { signal, timeoutMs, onTrailers = () => {} } = options;
-    return traced(method.path, options.metadata, (metadata) =>
-      this.#unary(method, request, rules, { signal, timeoutMs, onTrailers, metadata }),
+    return traced(method.path, options.metadata, (metadata, onConnection) =>
+      this.#unary(method, request, rules, { signal, timeoutMs, onTrailers, metadata }, onConnection),
     );
   }
 
@@ -174,6 +197,7 @@ export class Caller {
     request: RequestInit,
     rules: CallRules,
     options: CallOptions,
+    onConnection?: (connection: Connection) => void,
   ): Promise<WithHeader<Response>> {
     const attempts = this.#attemptsOf(rules, options);
     const wire = wireOf(method, request, { encodesOnce: attempts !== undefined });
@@ -190,6 +214,7 @@ export class Caller {
       rules,
       signal,
       attempts,
+      onConnection,
     };
     this.setBusy(true);
     try {
@@ -201,6 +226,7 @@ export class Caller {
             ? this.health.pick(remainingMs, signal)
             : this.transport.connectTo(rules.endpoint);
         const connection = picked instanceof Promise ? await picked : picked;
+        onConnection?.(connection);
         const carried = this.#tokens.metadata;
         const metadata = options.metadata === undefined ? carried : [...carried, ...options.metadata];
         if (attempts?.isRepeat !== true) rules.onSend?.(this.clock.now());
@@ -215,7 +241,7 @@ export class Caller {
         } catch (thrown) {
           const failure = failureOf(thrown);
           const isRedialled = rules.endpoint === undefined && this.#leaveLearner(connection, failure.error);
-          await this.#prepareRetry({ ...failure, isRedialled }, state, carried);
+          await this.#prepareRetry({ ...failure, isRedialled, metadata }, state, carried);
         }
       }
     } catch (error) {
@@ -251,7 +277,7 @@ export class Caller {
     first: Connection,
     path: string,
     wire: UnaryRequest<Response>,
-    { rules: { repeatable, untimed }, attempts }: RetryState,
+    { rules: { repeatable, untimed }, attempts, onConnection }: RetryState,
     options: Sending,
   ): Promise<Received<Response>> {
     const { health, clock } = this;
@@ -260,6 +286,7 @@ export class Caller {
       try {
         const response = await send({ connection, opener, attempts }, path, wire, { ...options, timeoutMs });
         health.responded(connection);
+        onConnection?.(connection);
         return response;
       } catch (error) {
         if (isServed(error)) health.responded(connection);
@@ -271,20 +298,26 @@ export class Caller {
     const request = { health, clock, timeoutMs: options.timeoutMs, send: sendTo };
     if (attempts === undefined) return hedge(first, request);
     const sentByMs = clock.now() + wire.sizeBytes / slowLinkBytesPerMs;
-    const maySend = (): boolean => attempts.maySend && clock.now() >= sentByMs;
+    const maySend = (): boolean => attempts.maySend && attempts.pauseMs === 0 && clock.now() >= sentByMs;
     return hedge(first, { ...request, maySend, judge: judgeAttempt });
   }
 
-  /** A linearizable read, which a member cannot serve while it is cut off from the leader. */
-  #probe(connection: Connection): Promise<boolean> {
-    const request = { key: zeroByte, countOnly: true };
+  /** @internal A linearizable read, which a member cannot serve while it is cut off from the leader or applies no writes. */
+  probe(connection: Connection, key: Uint8Array = zeroByte, metadata: MetadataEntries = []): Promise<boolean> {
+    const request = { key, countOnly: true };
     const wire: UnaryRequest<void> = {
       sizeBytes: kv.range.request.size(request),
       write: (target, offset) => void kv.range.request.encode(request, target, offset),
       decode: () => {},
     };
-    const options = { metadata: [...this.#tokens.metadata, requireLeaderEntry], timeoutMs: probeTimeoutMs };
-    return unary(connection, kv.range.path, wire, options).then(() => true, isServed);
+    const carried = this.#tokens.metadata;
+    const options = { metadata: [...carried, requireLeaderEntry, ...metadata], timeoutMs: probeTimeoutMs };
+    const onError = (error: unknown): boolean => {
+      // A program that only watches makes no other call that would replace an expired token.
+      if (failureOf(error).error.reason === "invalidAuthToken") this.#tokens.renew(carried).catch(() => {});
+      return isServed(error);
+    };
+    return unary(connection, kv.range.path, wire, options).then(() => true, onError);
   }
 
   /** Opens a stream on the next ready server. Rejects with `EtcdError` when there is none, or no token. */
@@ -295,9 +328,13 @@ export class Caller {
   ): Promise<ConnectionCall> {
     if (!isTraced()) return this.#openStream(method, receiver, options);
     const { signal, timeoutMs } = options;
-    return tracedStream(method.path, options.metadata, receiver, (metadata, observed) =>
-      this.#openStream(method, observed, { ...options, signal, timeoutMs, metadata }),
-    );
+    return tracedStream(method.path, options.metadata, receiver, (metadata, observed, trace) => {
+      const onConnection = (connection: Connection): void => {
+        trace(connection);
+        options.onConnection?.(connection);
+      };
+      return this.#openStream(method, observed, { ...options, signal, timeoutMs, metadata, onConnection });
+    });
   }
 
   async #openStream(
@@ -380,7 +417,10 @@ export class Caller {
         call = opened;
         if (left) return opened.cancel();
         const codec = method.request;
-        opened.sendLast(codec.size(request), (target, offset) => void codec.encode(request, target, offset));
+        const write: MessageWriter = (target, offset) => void codec.encode(request, target, offset);
+        // Go's grpc-proxy cancels a stream of renewals as soon as the client has closed its side.
+        if (method.clientStreaming) opened.send(codec.size(request), write);
+        else opened.sendLast(codec.size(request), write);
       }, end);
     };
     open();
@@ -428,6 +468,21 @@ export class Caller {
     return remainingMs;
   }
 
+  /** All calls and streams share the pause after a refusal, so that together they do not log in more often than one would. */
+  async #logIn(authenticate: NonNullable<CallerOptions["authenticate"]>): Promise<string | undefined> {
+    const pauseMs = this.#nextLoginAtMs - this.clock.now();
+    if (pauseMs > 0) await this.sleep(pauseMs, undefined);
+    try {
+      const token = await authenticate(this);
+      this.#refusedLogins = 0;
+      return token;
+    } catch (error) {
+      if (isOverload(error))
+        this.#nextLoginAtMs = this.clock.now() + backoffMs(this.#refusedLogins++, this.clock.random());
+      throw error;
+    }
+  }
+
   /** Waits for a token, no longer than the call may take: others wait for it too. */
   async #renewToken(
     call: Pick<RetryState, "deadline" | "signal"> & Partial<Pick<RetryState, "outlastsOutage">>,
@@ -441,35 +496,42 @@ export class Caller {
         // The shared login has the client's timeout, which may be shorter than this call's.
         const hasTime = call.outlastsOutage === true && this.clock.now() + outageWaitMs < (call.deadline ?? 0);
         if (!hasTime || !isTransient(error)) throw error;
+        if (!isOverload(error)) await this.sleep(outageWaitMs, call.signal);
       }
-      await this.sleep(outageWaitMs, call.signal);
     }
   }
 
   /** Returns when the call may be made again, throws its error when not. */
-  async #prepareRetry(failure: Failure, state: RetryState, carried: MetadataEntries): Promise<void> {
+  async #prepareRetry(failure: FailedAttempt, state: RetryState, carried: MetadataEntries): Promise<void> {
     const { error } = failure;
     const { attempt, deadline, rules, signal, attempts } = state;
     if (error.outcome === "unknown") state.outcome = "unknown";
     const over = deadline !== undefined && this.clock.now() >= deadline;
-    // A write with an unknown outcome is also retried until its deadline, unless the program has limited the attempts.
-    const isPersistent = state.outlastsOutage || (attempts?.isRepeat === true && Number.isFinite(deadline));
+    // A change of users or roles has overtaken the call, which has had no effect.
+    const isOvertaken = error.reason === "authOldRevision";
+    // Such a call, and a write with an unknown outcome, are also retried until their deadline, unless the program has limited
+    // the attempts.
+    const isPersistent =
+      state.outlastsOutage || ((isOvertaken || attempts?.isRepeat === true) && Number.isFinite(deadline));
     const goesToDeadline = isPersistent && this.#options.attemptsMax === attemptsMax;
     const isExhausted = !goesToDeadline && attempt + 1 >= this.#options.attemptsMax;
     if (this.closing.aborted || signal?.aborted === true || isExhausted) throw error;
+    const keepsToken = isOvertaken && (rules.anonymous === true || !hasFixedAuthRevision(failure.metadata));
     // If no time is left for a new token, the call fails with a deadline error, which is transient, and not with a
     // token error.
-    if (this.curedByToken(error) && rules.anonymous !== true) {
-      if (state.renewals++ >= renewalsMax) throw error;
+    if (!keepsToken && this.curedByToken(error) && rules.anonymous !== true) {
+      // A new token does not replace one in the call's own metadata.
+      const isLimited = !isOvertaken || hasFixedAuthRevision(failure.metadata.slice(carried.length));
+      if (isLimited && state.renewals++ >= renewalsMax) throw error;
       return this.#renewToken(state, carried);
     }
     if (over) throw error;
     const endpointCount = rules.endpoint === undefined ? this.transport.endpoints.length : 1;
     const mayRepeat =
-      (failure.isRedialled === true && attempt < redialsMax) ||
+      (failure.isRedialled && attempt < redialsMax) ||
       mayRetry(failure, { repeatable: rules.repeatable, endpointCount, attempt });
-    if (!(attempts?.goesOn(error) ?? mayRepeat)) throw error;
-    const delayMs = retryDelayMs(attempt + 1, endpointCount, this.clock.random());
+    if (!keepsToken && !(attempts?.goesOn(error) ?? mayRepeat)) throw error;
+    const delayMs = Math.max(retryDelayMs(attempt + 1, endpointCount, this.clock.random()), attempts?.pauseMs ?? 0);
     if (deadline !== undefined && this.clock.now() + delayMs >= deadline) throw error;
     if (delayMs > 0) await this.sleep(delayMs, signal);
   }
@@ -478,8 +540,13 @@ export class Caller {
 interface Failure {
   readonly error: EtcdError;
   readonly unprocessed: boolean;
+}
+
+interface FailedAttempt extends Failure {
   /** A learner has refused the call, and the next attempt has a new connection. */
-  readonly isRedialled?: boolean;
+  readonly isRedialled: boolean;
+  /** What the attempt was sent with: the client's token, and then the call's own metadata. */
+  readonly metadata: MetadataEntries;
 }
 
 /** A call with all its attempts. */
@@ -496,6 +563,8 @@ interface RetryState {
   readonly signal: CancelSignal | undefined;
   /** It is set only for a write that may get a key. */
   readonly attempts: WriteAttempts | undefined;
+  /** Called with the connection of each attempt, and with the one whose response is taken. */
+  readonly onConnection: ((connection: Connection) => void) | undefined;
 }
 
 /** With `encodesOnce`, all attempts have the bytes that the request has now, even if the program changes its buffers. */
@@ -529,7 +598,7 @@ function send<Response>(
 }
 
 function isServed(error: unknown): boolean {
-  return error instanceof GrpcError && !isUnserved(error.code);
+  return error instanceof GrpcError && !isUnserved(memberCode(new EtcdError(error)));
 }
 
 function failureOf(thrown: unknown): Failure {

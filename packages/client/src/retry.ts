@@ -10,7 +10,7 @@
  */
 
 import { EtcdError, errorSpecs, type Reason } from "@etcd-ts/api";
-import { Code, UnreachableError } from "./errors.js";
+import { Code, memberCode, UnreachableError } from "./errors.js";
 import { isUnserved } from "./member-health.js";
 
 /** Attempts for one call. Source: etcd client/v3/options.go defaultUnaryMaxRetries. */
@@ -23,6 +23,9 @@ export const outageWaitMs = 250;
 /** The pause, ± 10 %, after each round of attempts on a quorum of endpoints. Source: defaultBackoffWaitBetween. */
 const waitMs = 25;
 const waitJitter = 0.1;
+
+const firstBackoffMs = 50;
+const backoffMsMax = 1_000;
 
 /** Texts that a request is refused with before it is proposed or served, where another server may do better. */
 const refusedHere: ReadonlySet<Reason> = new Set(["notSupportedForLearner"]);
@@ -60,9 +63,10 @@ export function mayRetry(
   if (unprocessed && error.code === Code.unavailable) return true;
   if (error.reason !== undefined && refusedHere.has(error.reason)) return endpointCount > 1;
   if (!repeatable) return false;
-  if (error.code === Code.dataLoss) return attempt + 1 < endpointCount;
-  if (error.code === Code.deadlineExceeded || error.code === Code.canceled) return true;
-  if (error.code !== Code.unavailable) return false;
+  const code = memberCode(error);
+  if (code === Code.dataLoss) return attempt + 1 < endpointCount;
+  if (code === Code.deadlineExceeded || code === Code.canceled) return true;
+  if (code !== Code.unavailable) return false;
   return error.reason === undefined || errorSpecs[error.reason].retryable;
 }
 
@@ -73,11 +77,22 @@ export function retryDelayMs(attempt: number, endpointCount: number, random: num
   return (attempt < attemptsMax ? waitMs : outageWaitMs) * (1 + waitJitter * (2 * random - 1));
 }
 
+/** The pause after failure number `failures`, the first being 0. It doubles up to a maximum, and `random` takes up to half off. */
+export function backoffMs(failures: number, random: number): number {
+  return Math.min(backoffMsMax, firstBackoffMs * 2 ** failures) * (0.5 + random / 2);
+}
+
+/** Returns true for the refusal of an overloaded member. The refused request has had no effect. */
+export function isOverload(error: unknown): boolean {
+  return error instanceof EtcdError && error.reason === "requestTooManyRequests";
+}
+
 /**
  * Returns true when a stream that carries watches or keepalives should not be opened again. Unlike etcd's client, this
  * one moves on from a learner, because every replacement member is one for a while. Source: etcd isHaltErr.
  */
-export function isHalt({ code, reason }: EtcdError, endpointCount: number): boolean {
+export function isHalt(error: EtcdError, endpointCount: number): boolean {
+  const [code, reason] = [memberCode(error), error.reason];
   if (reason !== undefined && refusedHere.has(reason)) return endpointCount < 2;
   return code !== Code.unavailable && code !== Code.internal && code !== Code.dataLoss;
 }
@@ -90,8 +105,8 @@ export function isTransient(error: unknown): error is EtcdError {
   if (!(error instanceof EtcdError) || error instanceof UnreachableError) return false;
   // The reason of an aborted signal also satisfies `isEtcdError`, but keeps its own name.
   if (error instanceof DOMException) return false;
-  const { code, reason, message } = error;
+  const { reason, message } = error;
   if (reason !== undefined && refusedHere.has(reason)) return true;
-  if (reason === "requestTooManyRequests" || message === "context deadline exceeded") return true;
-  return isUnserved(code) || isUnresolved(error);
+  if (isOverload(error) || message === "context deadline exceeded") return true;
+  return isUnserved(memberCode(error)) || isUnresolved(error);
 }
