@@ -8,7 +8,8 @@
  *   --no-peer        leaves out Go etcd
  *   --runs N         alternating runs of each surge, whose medians are shown (3)
  *   --seconds N      length of a surge, whose second half counts (12)
- *   --all-endpoints  spreads the calls over all members, instead of sending them to one follower
+ *   --cores F        the CPU time of each member (0.25)
+ *   --one-follower   sends all calls to one follower, instead of spreading them over all members
  *   --check          exits with 1 if a target is missed
  *
  * A run in which the load generator was short of CPU time is an error, because it has offered less than it should.
@@ -38,10 +39,12 @@ const { values } = parseArgs({
     "no-peer": { type: "boolean", default: false },
     runs: { type: "string", default: "3" },
     seconds: { type: "string", default: "12" },
-    "all-endpoints": { type: "boolean", default: false },
+    cores: { type: "string", default: "0.25" },
+    "one-follower": { type: "boolean", default: false },
     check: { type: "boolean", default: false },
   },
 });
+const cores = Number(values.cores);
 const servers = {
   ours: [process.execPath, join(repository, "bin/etcd")],
   peer: values["no-peer"] ? undefined : [join(repository, "tests/interop/bin/etcd")],
@@ -60,7 +63,7 @@ await buildGoProgram("overloadload");
 await sendRecords(allRecords(pods, podCount, 1), createWriteStream(podsFile));
 const rows: Record<string, ReturnType<typeof summarize>> = {};
 await Security.use(directory, async (security) => {
-  const options = { security, podsFile, seconds: Number(values.seconds), allEndpoints: values["all-endpoints"] };
+  const options = { security, podsFile, seconds: Number(values.seconds), cores, oneFollower: values["one-follower"] };
   for (const surge of selected) {
     const results = await inTurns(servers, Number(values.runs), async (command, name) => {
       const result = await runSurge({ name, command, directory }, surge, options);
@@ -78,7 +81,7 @@ function roundNumbers(_key: string, value: unknown): unknown {
   return typeof value === "number" ? Number(value.toFixed(2)) : value;
 }
 
-function checkLoad({ name, cores }: Surge, { loadCores, loadLateMs }: SurgeResult): void {
+function checkLoad({ name }: Surge, { loadCores, loadLateMs }: SurgeResult): void {
   const spareCores = availableParallelism() - 3 * cores;
   if (loadCores < 0.8 * spareCores && loadLateMs < (1000 * deadlineSeconds) / 4) return;
   console.error(`${name}: the load generator used ${loadCores.toFixed(2)} cores, and was ${loadLateMs} ms late`);

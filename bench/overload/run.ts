@@ -13,8 +13,10 @@ export interface SurgeOptions {
   readonly security: Security;
   readonly podsFile: string;
   readonly seconds: number;
-  /** By default all calls go to one follower. */
-  readonly allEndpoints: boolean;
+  /** The CPU time of each member. It must be so little that the load generator can offer several times the capacity. */
+  readonly cores: number;
+  /** By default the calls are spread over all members, as a client with all endpoints spreads them. */
+  readonly oneFollower: boolean;
 }
 
 /** See `surgeReport` in the load generator. */
@@ -38,7 +40,7 @@ export interface SurgeResult extends SurgeReport {
   readonly warnings: readonly string[];
 }
 
-const warmUpSeconds = 2;
+const warmUpSeconds = 5;
 const capacitySeconds = 4;
 
 export async function runSurge(server: MemberOptions, surge: Surge, options: SurgeOptions): Promise<SurgeResult> {
@@ -48,11 +50,11 @@ export async function runSurge(server: MemberOptions, surge: Surge, options: Sur
   const removals: (() => void)[] = [];
   let load: GoLoad | undefined;
   try {
-    const urls = (options.allEndpoints ? trio.members : [await followerOf(trio, security)]).map(urlOf);
+    const urls = (options.oneFollower ? [await followerOf(trio, security)] : trio.members).map(urlOf);
     load = new GoLoad("overloadload", [`-pods=${podsFile}`, ...security.loadFlags, ...urls]);
     await load.next();
     await capacityOf(load, surge.kinds, warmUpSeconds / Math.sqrt(surge.kinds.length));
-    for (const { pid } of trio.members) removals.push(limitCpu(pid as number, surge.cores));
+    for (const { pid } of trio.members) removals.push(limitCpu(pid as number, options.cores));
     const capacity = await capacityOf(load, surge.kinds, capacitySeconds);
     const rates = surge.kinds.map((kind) => [kind, ((capacity[kind] ?? 0) * surge.factor) / surge.kinds.length]);
     const { attempts } = surge;

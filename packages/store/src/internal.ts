@@ -8,4 +8,4 @@ export { KeyIndex } from "./mvcc/key-index.js";
 export { decodeRecord, encodeTombstone, type StoredRecord } from "./records/record.js";
 export { RecordHead } from "./records/record-head.js";
 export { SlabAllocator } from "./slab.js";
-export { decodeTxnStart } from "./txn/large-txn.js";
+export { beginsWithWrite, decodeTxnStart } from "./txn/large-txn.js";

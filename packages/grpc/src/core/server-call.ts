@@ -17,8 +17,8 @@ import {
 import type { Http2Connection } from "./connection.js";
 import type { GrpcRequest } from "./grpc-request.js";
 import type { HeaderBlock } from "./hpack-decoder.js";
-import { parseTrailers } from "./message-head.js";
 import { LateEnd } from "./late-end.js";
+import { parseTrailers } from "./message-head.js";
 import { type Gunzip, MessageReader, messagePrefixBytes } from "./message-reader.js";
 import { ErrorCode, frameHeaderBytes, readUint32, writeUint32 } from "./protocol.js";
 import { okFrame, type ResponseHead, responseHead, trailersBlock, trailersOnlyBlock } from "./response-head.js";

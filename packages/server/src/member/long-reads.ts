@@ -10,7 +10,7 @@ import { StatusCode } from "@etcd-ts/grpc";
 import type { SlicedRead } from "@etcd-ts/store";
 import { Fetches } from "@etcd-ts/store/internal";
 import type { LimitStatus } from "../refusal.js";
-import { type FairQueue, type Flow, memberFlow } from "../scheduler/fair-queue.js";
+import { type EarlierQueue, type FairQueue, type Flow, memberFlow } from "../scheduler/fair-queue.js";
 import { longReads, quantumMs } from "../scheduler/limits.js";
 import type { WorkQueue } from "../scheduler/scheduler.js";
 import { isDamage } from "../storage/checksums/damage.js";
@@ -74,6 +74,11 @@ export class LongReads {
 
   get isBusy(): boolean {
     return this.#running.length > 0;
+  }
+
+  /** See `FairQueue.aheadOf`. */
+  aheadOf(flow: Flow, earlier: EarlierQueue): number {
+    return this.#waiting.aheadOf(flow, earlier);
   }
 
   /**

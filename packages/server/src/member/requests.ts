@@ -20,7 +20,7 @@ import type { ReadTimes, ReadType } from "../metrics/read-times.js";
 import type { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import { FairQueue, memberFlow } from "../scheduler/fair-queue.js";
 import { keptBytesBudget } from "../scheduler/kept-bytes.js";
-import { getBlocksPerIteration, keptRequests, waitLimits } from "../scheduler/limits.js";
+import { getBlocksPerIteration, keptRequests, longReads, waitLimits } from "../scheduler/limits.js";
 import { Overload } from "../scheduler/overload.js";
 import type { Scheduler, WorkQueue } from "../scheduler/scheduler.js";
 import { runSlices, unitSlices } from "../scheduler/slices.js";
@@ -58,6 +58,8 @@ export interface ShortRead<Result> extends Read {
 export interface LongRead<Result> extends Read {
   readonly type: ReadType;
   start(): SlicedRead<Result | Refused>;
+  /** @internal Whether it probably reads more than so many keys. */
+  exceeds?(keys: number): boolean;
 }
 
 /** Keys that are attached to leases: these, or all of one lease or of several. */
@@ -134,7 +136,7 @@ export class Requests {
     if (requester.caller === undefined) return requester.refuse("invalidAuthToken");
     // Every client's write passes here with its flow and its cost, before anything is queued or proposed.
     const flow = requester.flow ?? memberFlow;
-    if (write.checkedMs === undefined && writes.refusesEarly(flow, requester)) return;
+    if (writes.refusesEarly(flow, requester)) return;
     const pending = new PendingWrite(this.#ports, requester, write, done);
     const ticket = writes.admit(flow, pending.bytes, write.checkedMs ?? requester.arrivedMs);
     if (ticket !== undefined) return pending.propose(ticket);
@@ -166,6 +168,7 @@ export class Requests {
 
   /** Works like `read`, but in slices. The read is cancelled when the requester is gone. */
   readLong<Result>(requester: RequestContext, read: LongRead<Result>, done: (result: Result) => void): void {
+    if (this.#refusesRangeEarly(requester, read)) return;
     const start = (): void => this.#readInSlices(requester, read, done);
     // A stream comes here for each of its parts, and its client decides how long that takes.
     const begin = (): void =>
@@ -180,6 +183,17 @@ export class Requests {
   /** Calls `begin`, which may take a slice's time, in an iteration that has time for it; refuses when too many wait. */
   withinShare(requester: RequestContext, keptBytes: number, begin: () => void): void {
     this.#schedule(this.#ports.scheduler.queues.reads, requester, keptBytes, begin);
+  }
+
+  /** A short range is left to the queues, because it ends in its first slice and may pass the long ones. */
+  #refusesRangeEarly(requester: RequestContext, read: LongRead<unknown>): boolean {
+    const { arrivedMs, flow = memberFlow } = requester;
+    if (read.exceeds === undefined || this.#ranges.missedMsAt(arrivedMs) === 0) return false;
+    const waitMs = this.#ranges.msFor(this.#longReads.aheadOf(flow, this.#ports.scheduler.queues.reads));
+    // The response must not tell a caller without permission how many keys there are.
+    if (waitMs === 0 || this.refusal(requester, read) !== undefined || !read.exceeds(longReads.overloadedUnits))
+      return false;
+    return this.#ranges.refuses(requester, arrivedMs, waitMs);
   }
 
   /** As `withinShare`, under the overload rule. */

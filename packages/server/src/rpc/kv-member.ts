@@ -11,7 +11,7 @@ export interface KvMember {
   readonly clock: Clock;
   readonly mvcc: Pick<
     Mvcc,
-    "counts" | "currentRevision" | "fetch" | "get" | "pieces" | "range" | "startRange" | "startRead"
+    "counts" | "currentRevision" | "fetch" | "get" | "hasMoreKeys" | "pieces" | "range" | "startRange" | "startRead"
   >;
   readonly headers: Pick<MemberHeaders, "parts">;
   readonly requests: Pick<Requests, "write" | "read" | "readLong" | "confirm" | "checkInSlices" | "refusesEarly">;

@@ -36,6 +36,7 @@ import {
   type Task,
   type TxnResult,
 } from "@etcd-ts/store";
+import { beginsWithWrite } from "@etcd-ts/store/internal";
 import type { LongRead } from "../member/requests.js";
 import { shownSummary, shownText } from "../observability/telemetry/shown-request.js";
 import type { LimitStatus, Refusal } from "../refusal.js";
@@ -117,7 +118,7 @@ function put(member: KvMember, context: Context, bytes: Uint8Array): void {
 
 function txn(member: KvMember, context: Context, bytes: Uint8Array, options: KvServiceOptions): void {
   if (bytes.length > smallTxnBytesMax) {
-    if (member.requests.refusesEarly(context)) return;
+    if (beginsWithWrite(bytes) && member.requests.refusesEarly(context)) return;
     return largeTxn(member, context, context.call.keep?.(bytes) ?? bytes.slice(), options);
   }
   let decoded: LoggableRequest<TxnRequest>;

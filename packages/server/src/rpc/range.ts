@@ -50,6 +50,8 @@ export function range(member: KvMember, context: Context, bytes: Uint8Array): vo
     refusal: (auth, caller) =>
       auth.refuseRange(caller, latin1FromBytes(request.key), latin1FromBytes(request.rangeEnd)),
     start: () => member.mvcc.startRange(request),
+    exceeds: (keys) =>
+      !request.countOnly && !(request.limit > 0 && request.limit <= keys) && member.mvcc.hasMoreKeys(request, keys),
   };
   member.requests.readLong(context, read, (result) => respondToRange(member, context, result));
 }

@@ -23,6 +23,12 @@ export interface Queued<Item> {
   readonly sinceMs: number;
 }
 
+/** A queue whose items come here next. */
+export interface EarlierQueue {
+  /** The waiting items of one flow, or of all. */
+  depth(flow?: Flow): number;
+}
+
 interface FlowState<Item> {
   readonly flow: Flow;
   readonly waiting: Fifo<Queued<Item>>;
@@ -71,9 +77,10 @@ export class FairQueue<Item> {
     return this.#depth === 0 ? 0 : (this.#flows.get(flow)?.waiting.length ?? 0);
   }
 
-  /** About how many items would leave before a further one of a flow that has `depth` waiting. */
-  aheadOf(depth: number): number {
-    return depth * Math.max(1, this.#flows.size);
+  /** About how many items would leave before a further one of the flow. It is 0 for a flow that has none waiting. */
+  aheadOf(flow: Flow, earlier?: EarlierQueue): number {
+    const own = this.depthOf(flow) + (earlier?.depth(flow) ?? 0);
+    return Math.min(own * Math.max(1, this.#flows.size), this.#depth + (earlier?.depth() ?? 0));
   }
 
   /** Whether a new request of the flow must be refused, which is then counted. `push` itself refuses nothing. */

@@ -43,6 +43,8 @@ export class Overload {
   #untilMs = 0;
   /** The calls that were refused since `#untilMs` was set, less those that were served. */
   #surplus = 0;
+  /** The calls that were served since a time. The older half is forgotten whenever they span a whole deadline. */
+  readonly #recent = { count: 0, sinceMs: 0, untilMs: 0 };
 
   constructor(kind: OverloadKind, metrics?: QueueMetrics) {
     this.#kind = kind;
@@ -91,6 +93,20 @@ export class Overload {
   served(nowMs: number): void {
     this.#surplus--;
     this.#pauses.progressed(nowMs);
+    const recent = this.#recent;
+    const spanMs = Math.max(this.#missedMs, overload.rateSpanMsMin);
+    if (nowMs - recent.sinceMs > spanMs) {
+      recent.count *= spanMs / 2 / (nowMs - recent.sinceMs);
+      recent.sinceMs = nowMs - spanMs / 2;
+    }
+    recent.count++;
+    recent.untilMs = nowMs;
+  }
+
+  /** How long serving so many calls would take at the recent rate. */
+  msFor(count: number): number {
+    const recent = this.#recent;
+    return (count * (recent.untilMs - recent.sinceMs)) / Math.max(1, recent.count);
   }
 
   /** The caller has gone before the call was served. Call this before `served`. */

@@ -9,14 +9,12 @@ import { assert } from "@etcd-ts/api";
 import { TimeBudget } from "@etcd-ts/grpc/internal";
 import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
-import { FairQueue, type Flow, memberFlow } from "./fair-queue.js";
+import { type EarlierQueue, FairQueue, type Flow, memberFlow } from "./fair-queue.js";
 import { sliceMs, type WorkLimits, type WorkQueueName, workQueues } from "./limits.js";
 
 /** Work should take about a millisecond at most. If it throws, the member fails. */
-export interface WorkQueue {
+export interface WorkQueue extends EarlierQueue {
   readonly isFull: boolean;
-  /** The waiting work of one flow, or of all. */
-  depth(flow?: Flow): number;
   /** Whether a new request of the flow must be refused. Work that has begun is never refused. */
   rejects(flow: Flow): boolean;
   /** Does the work at once if the budget allows, and else queues it; it keeps `keptBytes` in memory meanwhile. */

@@ -9,11 +9,10 @@
 import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import { deadlineExceeded, type Refusal } from "../refusal.js";
-import { FairQueue, type Flow } from "./fair-queue.js";
+import { type EarlierQueue, FairQueue, type Flow } from "./fair-queue.js";
 import { overload, writes } from "./limits.js";
 import { Overload, type TimedCall } from "./overload.js";
 import { schedulerOf } from "./scheduler.js";
-import { Throughput } from "./throughput.js";
 import { WriteWindow } from "./write-window.js";
 
 /** A write's place in the window, to be given to `finished`. */
@@ -46,7 +45,6 @@ const backlog = { latencyMs: 100, bytes: 4 << 20 } as const;
 
 export class WriteQueue {
   readonly overload: Overload;
-  readonly #throughput = new Throughput();
   readonly #clock: Pick<Clock, "now">;
   readonly #waiting: FairQueue<WaitingWrite>;
   /** Holds back all writes, whatever room the window has. */
@@ -96,11 +94,10 @@ export class WriteQueue {
    * In an overload, refuses a write that would wait too long, so that it is neither decoded nor kept. Returns true then.
    * `earlier` counts the work in a queue that it must pass first.
    */
-  refusesEarly(flow: Flow, call: TimedCall, earlier?: { depth(flow?: Flow): number }): boolean {
+  refusesEarly(flow: Flow, call: TimedCall, earlier?: EarlierQueue): boolean {
     if (this.overload.missedMsAt(call.arrivedMs) === 0) return false;
-    const ahead = this.#waiting.aheadOf(this.#waiting.depthOf(flow) + (earlier?.depth(flow) ?? 0));
-    const waitMs = this.#throughput.msFor(Math.min(ahead, this.#waiting.depth + (earlier?.depth() ?? 0)));
-    return ahead > 0 && this.overload.refuses(call, call.arrivedMs, waitMs);
+    const waitMs = this.overload.msFor(this.#waiting.aheadOf(flow, earlier));
+    return waitMs > 0 && this.overload.refuses(call, call.arrivedMs, waitMs);
   }
 
   /** A ticket if the write may be proposed at once; otherwise it has to `wait`. */
@@ -134,7 +131,6 @@ export class WriteQueue {
       this.#appliedAtMs = appliedAtMs;
       this.#latencyMs = appliedAtMs - ticket.arrivedMs;
       this.overload.served(appliedAtMs);
-      this.#throughput.served();
       this.#window.applyTook(ticket.bytes, applyMs);
       if (!ticket.isExpress) this.#window.applied(ticket, appliedAtMs, this.#inFlightBytes);
     }
@@ -168,7 +164,6 @@ export class WriteQueue {
       ({ item }) => this.#timeoutFrom(item) <= dueMs && (leaderlessAtMs <= dueMs || item.awaitsElection !== true),
     );
     for (const { item } of expired) item.refuse(deadlineExceeded);
-    this.#throughput.tick(nowMs);
     this.drain();
   }
 

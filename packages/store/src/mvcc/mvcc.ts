@@ -23,6 +23,7 @@ import { PiecePool } from "./piece-pool.js";
 import { Pins } from "./pins.js";
 import { type PrefixUsage, prefixUsageTask } from "./prefix-usage.js";
 import {
+  intervalOf,
   type PointResult,
   type RangeRefusal,
   type RangeRequest,
@@ -272,6 +273,14 @@ export class Mvcc implements WatchSource {
   range(request: RangeRequest): RangeResult | RefusedRange {
     this.counts.ranges++;
     return readRange(this.#index, this.#records, this.#bounds, request, this.#scratch);
+  }
+
+  /** @internal Whether the index knows more than so many keys in the range. Deleted keys count until they are compacted. */
+  hasMoreKeys({ key, rangeEnd }: Pick<RangeRequest, "key" | "rangeEnd">, count: number): boolean {
+    const { lo, hi } = intervalOf(key, rangeEnd);
+    let seen = 0;
+    this.#index.visit(lo, hi, () => ++seen <= count);
+    return seen > count;
   }
 
   /**

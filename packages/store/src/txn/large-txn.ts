@@ -10,7 +10,7 @@ import { checkTxnTask } from "./check-request.js";
 export const smallTxnBytesMax = 8192;
 
 /** The tags of TxnRequest's branches, and of RequestOp.request_txn. */
-const tags = { success: 0x12, failure: 0x1a, requestTxn: 0x22 } as const;
+const tags = { success: 0x12, failure: 0x1a, requestPut: 0x12, requestDeleteRange: 0x1a, requestTxn: 0x22 } as const;
 /** Deeper transactions are left to the generated decoder, which limits the depth. */
 const depthMax = 128;
 
@@ -57,6 +57,18 @@ export function decodeTxnStart(bytes: Uint8Array): { readonly request: TxnReques
   const request = { compare: [], success: [], failure: [] };
   const step = decodeInto(request, bytes, new Budget(startUnits), { isCanonical: true }, 0).next();
   return { request, isWhole: step.done === true };
+}
+
+/** Whether one of the first operations is a put or a delete. Nothing is decoded, and nested transactions are not opened. */
+export function beginsWithWrite(bytes: Uint8Array): boolean {
+  for (let at = 0, fields = 0; fields < startUnits; fields++) {
+    const field = fieldAt(bytes, at);
+    if (field === undefined) return false;
+    const isOp = (bytes[at] === tags.success || bytes[at] === tags.failure) && field.end > field.start;
+    if (isOp && (bytes[field.start] === tags.requestPut || bytes[field.start] === tags.requestDeleteRange)) return true;
+    at = field.end;
+  }
+  return false;
 }
 
 /**

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"log"
 	"net"
 	"net/http"
 	"sync"
@@ -48,6 +49,7 @@ func (l *lightClient) start() func() lightReport {
 	loads.Must(err)
 	renewals, err := l.client.KeepAlive(ctx, lease.ID)
 	loads.Must(err)
+	began := time.Now()
 	var report lightReport
 	var group sync.WaitGroup
 	group.Go(func() {
@@ -57,7 +59,8 @@ func (l *lightClient) start() func() lightReport {
 	})
 	count := func(failures *int64, call func(context.Context) error) {
 		group.Go(func() {
-			if withDeadline(*deadline, call) != nil {
+			if err := withDeadline(*deadline, call); err != nil {
+				log.Printf("a call of the light client failed after %.0f s: %v", time.Since(began).Seconds(), err)
 				atomic.AddInt64(failures, 1)
 			}
 		})
