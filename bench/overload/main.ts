@@ -8,7 +8,7 @@
  *   --no-peer        leaves out Go etcd
  *   --runs N         alternating runs of each surge, whose medians are shown (3)
  *   --seconds N      length of a surge, whose second half counts (12)
- *   --cores F        the CPU time of each member (0.25)
+ *   --cores F        the CPU time of each member (0.25, and less for the cheapest calls)
  *   --one-follower   sends all calls to one follower, instead of spreading them over all members
  *   --check          exits with 1 if a target is missed
  *
@@ -39,12 +39,12 @@ const { values } = parseArgs({
     "no-peer": { type: "boolean", default: false },
     runs: { type: "string", default: "3" },
     seconds: { type: "string", default: "12" },
-    cores: { type: "string", default: "0.25" },
+    cores: { type: "string" },
     "one-follower": { type: "boolean", default: false },
     check: { type: "boolean", default: false },
   },
 });
-const cores = Number(values.cores);
+const coresOf = (surge: Surge): number => Number(values.cores ?? surge.cores ?? 0.25);
 const servers = {
   ours: [process.execPath, join(repository, "bin/etcd")],
   peer: values["no-peer"] ? undefined : [join(repository, "tests/interop/bin/etcd")],
@@ -63,10 +63,10 @@ await buildGoProgram("overloadload");
 await sendRecords(allRecords(pods, podCount, 1), createWriteStream(podsFile));
 const rows: Record<string, ReturnType<typeof summarize>> = {};
 await Security.use(directory, async (security) => {
-  const options = { security, podsFile, seconds: Number(values.seconds), cores, oneFollower: values["one-follower"] };
+  const options = { security, podsFile, seconds: Number(values.seconds), oneFollower: values["one-follower"] };
   for (const surge of selected) {
     const results = await inTurns(servers, Number(values.runs), async (command, name) => {
-      const result = await runSurge({ name, command, directory }, surge, options);
+      const result = await runSurge({ name, command, directory }, surge, { ...options, cores: coresOf(surge) });
       console.error(`${name}, ${surge.name}: ${JSON.stringify(result, roundNumbers)}`);
       checkLoad(surge, result);
       return result;
@@ -81,10 +81,10 @@ function roundNumbers(_key: string, value: unknown): unknown {
   return typeof value === "number" ? Number(value.toFixed(2)) : value;
 }
 
-function checkLoad({ name }: Surge, { loadCores, loadLateMs }: SurgeResult): void {
-  const spareCores = availableParallelism() - 3 * cores;
+function checkLoad(surge: Surge, { loadCores, loadLateMs }: SurgeResult): void {
+  const spareCores = availableParallelism() - 3 * coresOf(surge);
   if (loadCores < 0.8 * spareCores && loadLateMs < (1000 * deadlineSeconds) / 4) return;
-  console.error(`${name}: the load generator used ${loadCores.toFixed(2)} cores, and was ${loadLateMs} ms late`);
+  console.error(`${surge.name}: the load generator used ${loadCores.toFixed(2)} cores, and was ${loadLateMs} ms late`);
   process.exitCode = 1;
 }
 

@@ -34,6 +34,11 @@ spec:
           for: 1m
           labels: { severity: critical }
           annotations: { summary: An etcd member runs but makes no progress. Run etcdctl doctor. }
+        - alert: etcdMemberOverloaded
+          expr: rate(etcd_ts_overload_refusals_total{{ $of }}[2m]) > 0
+          for: 3m
+          labels: { severity: warning }
+          annotations: { summary: An etcd member is overloaded and refuses calls. Run etcdctl top. }
         - alert: etcdFrequentLeaderChanges
           expr: max by (namespace, job) (increase(etcd_server_leader_changes_seen_total{{ $of }}[15m])) > 5
           for: 5m

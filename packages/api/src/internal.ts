@@ -54,11 +54,13 @@ export { excludes, formerLearners, isCutOff, withoutFormerLearners } from "./dia
 export { isOftenPaused, pairsIn, watchedIn } from "./diagnosis/progress.js";
 export {
   type LinkView,
+  type OverloadKind,
   type Position,
   ProgressLog,
   type ProgressView,
   pauseMsMin,
   progressPath,
+  progressWindowMs,
   type Strangers,
   type Work,
 } from "./diagnosis/progress-view.js";

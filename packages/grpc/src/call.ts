@@ -87,8 +87,8 @@ export interface ServerCall {
   readonly timeoutMs: number | undefined;
   /** When a unary call's request arrived, or a stream was opened, in monotonic milliseconds. */
   readonly arrivedMs: number;
-  /** @internal When `timeoutMs` ends. A large request may arrive long after that time has begun. */
-  readonly deadlineMs?: number;
+  /** @internal When `timeoutMs` began at the client, as far as that is known. A request may arrive much later. */
+  readonly startedMs?: number;
   /** True once the call has ended for whatever reason. */
   readonly ended: boolean;
 

@@ -28,6 +28,8 @@ export interface Clock {
   deferLast?(callback: () => void): void;
   /** @internal Whether the event loop has lately spent much of its time waiting for a core. */
   isShortOfCpu?(): boolean;
+  /** @internal For how long in all the event loop has had nothing to do. */
+  idleMs?(): number;
   /** @internal That of the event loop. Without it, a member's scheduler makes its own. */
   readonly budget?: TimeBudget | undefined;
 }

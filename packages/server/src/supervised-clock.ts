@@ -21,6 +21,7 @@ export function supervisedClock(clock: Clock, failed: (error: Error) => void): C
     defer: (callback) => clock.defer(supervised(callback)),
     deferLast: (callback) => (clock.deferLast ?? clock.defer).call(clock, supervised(callback)),
     isShortOfCpu: () => clock.isShortOfCpu?.() === true,
+    idleMs: () => clock.idleMs?.() ?? 0,
     budget: clock.budget,
   };
 }

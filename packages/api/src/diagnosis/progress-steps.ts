@@ -27,6 +27,8 @@ export function progressSteps(finding: Finding, context: RemedyContext): readonl
       const text = isOfDisk ? words.steps.checkDisk : words.steps.checkMember;
       return [...moveLeaderSteps(context, [finding.member]), advise(text)];
     }
+    case "overloaded":
+      return [{ text: words.steps.findLoad, commands: [etcdctlFor(context, [finding.member], "top")] }];
     case "slowLog":
       return [...moveLeaderSteps(context, [finding.member]), advise(words.steps.checkSlowDisk)];
     case "paused":
@@ -87,6 +89,7 @@ function isCertificateRefused(from: ReportedMember, to: ReportedMember): boolean
 }
 
 function isOfCalls(finding: ProgressFinding): boolean {
+  if (finding.kind === "overloaded") return true;
   return finding.kind === "overdue" && ["read", "proposal", "renewal"].includes(finding.work);
 }
 

@@ -10,6 +10,9 @@
  */
 export type Work = "read" | "proposal" | "log" | "database" | "expiry" | "renewal";
 
+/** The kinds of call that a member refuses when it is overloaded. */
+export type OverloadKind = "writes" | "ranges" | "sign-ins";
+
 /** An applied index, and the revision after that entry. */
 export type Position = readonly [index: number, revision: number];
 
@@ -41,6 +44,8 @@ export interface ProgressView {
   /** Absent until the first test of its links has ended. */
   readonly links?: readonly LinkView[] | undefined;
   readonly strangers?: Strangers | undefined;
+  /** What it has refused in the last few seconds, because it could not serve it in time. */
+  readonly overloaded?: readonly OverloadKind[] | undefined;
 }
 
 /** The result of a member's requests to one peer. */
@@ -75,7 +80,7 @@ export const progressPath = "/debug/progress";
 export const pauseMsMin = 400;
 const lateMsMin = 100;
 /** Older observations are forgotten. */
-const windowMs = 6000;
+export const progressWindowMs = 6000;
 const positionsMax = 16;
 
 interface Wait {
@@ -142,10 +147,10 @@ export class ProgressLog {
     const waitSeconds: Partial<Record<Work, number>> = {};
     for (const [work, { sinceMs }] of this.#waits) waitSeconds[work] = seconds(nowMs - sinceMs);
     const longestWaitSeconds = { ...waitSeconds };
-    const watchedMs = Math.min(windowMs, nowMs - this.#beganMs);
+    const watchedMs = Math.min(progressWindowMs, nowMs - this.#beganMs);
     const delays: number[] = [];
     for (const { what, ms, atMs } of this.#ended) {
-      if (nowMs - atMs > windowMs) continue;
+      if (nowMs - atMs > progressWindowMs) continue;
       if (what === "late") delays.push(ms);
       else longestWaitSeconds[what] = Math.max(longestWaitSeconds[what] ?? 0, seconds(ms));
     }
@@ -158,15 +163,15 @@ export class ProgressLog {
         ),
       );
     return {
-      ...{ watchedSeconds: seconds(watchedMs), hasRead: nowMs - this.#readAtMs <= windowMs },
-      hasApplied: nowMs - this.#appliedAtMs <= windowMs,
+      ...{ watchedSeconds: seconds(watchedMs), hasRead: nowMs - this.#readAtMs <= progressWindowMs },
+      hasApplied: nowMs - this.#appliedAtMs <= progressWindowMs,
       ...{ waitSeconds, longestWaitSeconds, positions: this.#positions },
       ...{ pausedSeconds: totalOf(pauses), pauses: pauses.length, lateSeconds: totalOf(delays) },
     };
   }
 
   #note(what: Work | "late", ms: number, atMs: number): void {
-    this.#ended = [...this.#ended.filter((each) => atMs - each.atMs <= windowMs), { what, ms, atMs }];
+    this.#ended = [...this.#ended.filter((each) => atMs - each.atMs <= progressWindowMs), { what, ms, atMs }];
   }
 }
 

@@ -64,6 +64,8 @@ test.each([
   [["overdue database m1"], [waits({ database: 5, expiry: 2.3 })]],
   [["overdue database m1", "overdue database m2", "overdue database m3"], alike(waits({ database: 13 }))],
   [["overdue renewal m3"], [{}, {}, waits({ renewal: 2.3 })]],
+  [["overloaded m2"], [{}, { overloaded: ["writes"], ...waits({ read: 2.3 }) }]],
+  [["overloaded m3"], [{}, {}, { overloaded: ["ranges"], view: { replica: { lagSeconds: 0 } } }]],
   [["slowLog m2"], [writes(0.01), writes(0.3, 0.3, 0.3)]],
   [["overdue expiry m1"], [waits({ expiry: 2.3 })]],
   [["paused m3"], [{ to: { 3: slow } }, { to: { 3: slow } }, paused]],
@@ -81,6 +83,18 @@ test.each([
   const [finding] = findingsIn(state, undefined);
   expect(sentence(finding, state, diagnosisWords)).toContain(/m\d/.exec(expected[0])[0]);
   expect(remedyFor(finding, { state, words: diagnosisWords })).not.toEqual([]);
+});
+
+test("an overload is named with its calls, and leads to top instead of another leader", () => {
+  const busy = { overloaded: ["writes", "sign-ins"], hasApplied: true, ...waits({ read: 2.3 }) };
+  const state = stateOf(busy, busy, { overloaded: [] });
+  const findings = findingsIn(state, undefined);
+  expect(summary(state)).toEqual(["overloaded m1", "overloaded m2"]);
+  expect(sentence(findings[1], state, diagnosisWords)).toMatch(
+    /^m2 is overloaded.*: writes and lease grants, sign-ins/,
+  );
+  const steps = remedyFor(findings[1], { state, words: diagnosisWords });
+  expect(steps.flatMap(({ commands }) => commands)).toEqual(["etcdctl --endpoints=http://c2 top"]);
 });
 
 test.each([

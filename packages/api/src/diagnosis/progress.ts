@@ -4,13 +4,14 @@
  */
 
 import type { ClusterState, ReportedMember } from "./cluster-state.js";
-import type { LinkView, ProgressView, Work } from "./progress-view.js";
+import type { LinkView, OverloadKind, ProgressView, Work } from "./progress-view.js";
 import { leaderOf } from "./topology.js";
 
 export type ProgressFinding =
   /** Most voters serve nothing under the leader `member`. With `slowProgress`, entries are still applied. */
   | { readonly kind: "noProgress" | "slowProgress"; readonly member: ReportedMember }
   | { readonly kind: "overdue"; readonly member: ReportedMember; readonly work: Work; readonly seconds: number }
+  | { readonly kind: "overloaded"; readonly member: ReportedMember; readonly calls: readonly OverloadKind[] }
   | { readonly kind: "slowLog"; readonly member: ReportedMember; readonly seconds: number }
   /** `share` of the time, 0 to 1. */
   | { readonly kind: "paused"; readonly member: ReportedMember; readonly share: number }
@@ -74,18 +75,29 @@ export function progressFindings(state: ClusterState): readonly ProgressFinding[
     (one) => overdueFinding(one, all, ["log", "database"]) ?? pausedFinding(one, all) ?? slowLogFinding(one, all) ?? [],
   );
   const paused = own.flatMap(({ kind, member }) => (kind === "paused" ? member : []));
-  const causes = [...own, ...linkFindings(state, paused)];
+  const overloads = overloadFindings(state);
+  const causes = [...overloads, ...own, ...linkFindings(state, paused)];
   const voters = state.members.filter(({ isLearner }) => !isLearner);
   const waiting = all.filter((one) => !one.member.isLearner && (isOverdue(one, "read") || isOverdue(one, "proposal")));
   if (waiting.length > voters.length / 2) {
     const isApplying = all.some(({ progress }) => progress.hasApplied);
+    // Another leader would have the same load.
+    if (isApplying && overloads.length > 0) return causes;
     return [{ kind: isApplying ? "slowProgress" : "noProgress", member: leader }, ...causes];
   }
-  const unexplained = all.filter(({ member }) => !own.some((cause) => cause.member === member));
+  const unexplained = all.filter(({ member }) => ![...overloads, ...own].some((cause) => cause.member === member));
   return [
     ...causes,
     ...unexplained.flatMap((one) => overdueFinding(one, all, ["read", "proposal", "expiry", "renewal"]) ?? []),
   ];
+}
+
+/** The member says so itself, so it need not differ from the others, and may be a replica. */
+function overloadFindings({ members }: ClusterState): readonly ProgressFinding[] {
+  return members.flatMap((member) => {
+    const calls = member.probe.view?.progress?.overloaded ?? [];
+    return calls.length === 0 ? [] : ({ kind: "overloaded", member, calls } as const);
+  });
 }
 
 function isOverdue({ progress }: Watched, work: Work, times = 1): boolean {

@@ -88,6 +88,8 @@ function watchSentence(finding: ProgressFinding | Disagreement, words: Diagnosis
       return words.foundSlowProgress(name);
     case "overdue":
       return words.foundOverdue[finding.work](name, formatMoment(finding.seconds));
+    case "overloaded":
+      return words.foundOverloaded(name, finding.calls.map((kind) => words.overloadedCalls[kind] ?? kind).join(", "));
     case "slowLog":
       return words.foundSlowLog(name, formatMoment(finding.seconds));
     case "paused":

@@ -76,6 +76,9 @@ export const diagnosisWords = {
     `Most voters have completed no linearizable read or no write for two election timeouts, although ${leader} leads.`,
   foundSlowProgress: (leader: string): string =>
     `Requests on most voters wait for over two election timeouts. The leader ${leader} is slow, or the cluster is overloaded.`,
+  foundOverloaded: (member: string, calls: string): string =>
+    `${member} is overloaded, and refuses calls that it cannot serve within their deadline: ${calls}.`,
+  overloadedCalls: { writes: "writes and lease grants", ranges: "lists", "sign-ins": "sign-ins with passwords" },
   foundSlowLog: (member: string, time: string): string =>
     `The last writes to the WAL of ${member} took about ${time} each, several times as long as on the other members.`,
   foundPaused: (member: string, share: string): string =>
@@ -226,6 +229,7 @@ export const diagnosisWords = {
     checkLeader: "Check the leader's network, disks and CPU. If the next leader does no better, reduce the load.",
     checkMember: "Unless it is only catching up, check its log, its disks, its CPU and its link to the leader.",
     checkDisk: "Check its disk and the kernel's log. It goes on by itself when the write ends.",
+    findLoad: "Find the client that sends most, and slow it down or give it a quota:",
     checkSlowDisk: "Check its disk, and what else uses that disk. A write should take under 10 ms.",
     checkNewConnections: "Check that it can open new connections to the leader's peer URL, and check the leader's log.",
     checkCpu: "Check its CPU limit, its disks, swapping, and what else runs on its host.",

@@ -238,6 +238,11 @@ export const healthWords = {
     english.foundSlowProgress,
     (leader) => `多数投票成员上的请求等待超过两个选举超时。leader ${leader} 很慢，或者集群已过载。`,
   ),
+  foundOverloaded: both(
+    english.foundOverloaded,
+    (member, calls) => `${member} 已过载，正在拒绝无法在期限内处理的调用：${calls}。`,
+  ),
+  overloadedCalls: both(english.overloadedCalls, { writes: "写入和租约创建", ranges: "列表", "sign-ins": "密码登录" }),
   foundSlowLog: both(
     english.foundSlowLog,
     (member, time) => `${member} 最近的 WAL 写入每次耗时约 ${time}，是其他成员的数倍。`,
@@ -457,6 +462,7 @@ export const healthWords = {
     checkLeader: "请检查 leader 的网络、磁盘和 CPU。如果下一任 leader 同样如此，请降低负载。",
     checkMember: "除非它只是在追赶日志，否则请检查它的日志、磁盘、CPU 以及与 leader 的链路。",
     checkDisk: "请检查其磁盘和内核日志。写入结束后它会自动继续。",
+    findLoad: "找出发送请求最多的客户端，然后降低其速率或为其设置配额：",
     checkSlowDisk: "请检查其磁盘，以及还有哪些程序在使用该磁盘。一次写入应少于 10 毫秒。",
     checkNewConnections: "请检查它能否与 leader 的 peer URL 建立新连接，并查看 leader 的日志。",
     checkCpu: "请检查其 CPU 限额、磁盘、交换分区的使用，以及主机上运行的其他程序。",

@@ -40,6 +40,7 @@ const checkNames: Partial<Record<Finding["kind"], string>> = {
   overdue: "progress",
   paused: "progress",
   slowLog: "progress",
+  overloaded: "load",
   slowLink: "links",
   largeLost: "links",
   certificateRefused: "links",

@@ -23,6 +23,8 @@ export interface ConnectionFramesOwner {
   onSettings(): void;
   /** The peer has acknowledged the PING that followed our first GOAWAY. */
   onDrainPing(): void;
+  /** The peer has acknowledged the PING of `InputLag`. */
+  onLagPing(): void;
   /** The peer has not processed our streams above `lastStreamId`, and takes no new ones. */
   onGoAway(lastStreamId: number, code: ErrorCode, debug: string): void;
   /** The peer broke a rule on a stream. */
@@ -119,8 +121,9 @@ export class ConnectionFrames {
     if (streamId !== 0) return this.#owner.fail(ErrorCode.protocolError, "PING on a stream");
     if (end - start !== 8) return this.#owner.fail(ErrorCode.frameSizeError, wrongLength);
     if ((flags & Flag.ack) !== 0) {
-      if (readUint32(bytes, start) === 0 && readUint32(bytes, start + 4) === pingPurpose.drain)
-        this.#owner.onDrainPing();
+      const purpose = readUint32(bytes, start) === 0 ? readUint32(bytes, start + 4) : 0;
+      if (purpose === pingPurpose.drain) this.#owner.onDrainPing();
+      else if (purpose === pingPurpose.lag) this.#owner.onLagPing();
       else this.#guard.countIdleFrame();
       return;
     }

@@ -11,6 +11,7 @@ import { ControlFrames, pingPurpose } from "./control-frames.js";
 import { FloodGuard } from "./flood-guard.js";
 import { FrameReader } from "./frame-reader.js";
 import type { HeaderBlock } from "./hpack-decoder.js";
+import { InputLag } from "./input-lag.js";
 import type { ConnectionLimits, LimitName } from "./limits.js";
 import type { ChunkPool, OutputChunk } from "./output.js";
 import {
@@ -82,6 +83,8 @@ export class Http2Connection {
   frameCount = 0;
 
   readonly #role: ConnectionRole;
+  /** @internal */
+  readonly inputLag: InputLag = new InputLag();
   readonly #isServer: boolean;
   readonly #reader: FrameReader;
   readonly #scheduler: SendScheduler;
@@ -133,6 +136,7 @@ export class Http2Connection {
         },
         onSettings: () => role.onSettings(),
         onDrainPing: () => this.#onDrainPing(),
+        onLagPing: () => this.inputLag.acknowledged(this.nowMs),
         onGoAway: (lastStreamId, code, debug) => this.#onGoAway(lastStreamId, code, debug),
         streamError: (streamId, code, why) => this.#streamError(streamId, code, why),
         fail: (code, why) => this.fail(code, why),
@@ -390,6 +394,11 @@ export class Http2Connection {
       this.#control.ping(pingPurpose.drain);
     }
     this.#finishWhenDrained();
+  }
+
+  /** @internal The owner leaves input unread for lack of time. */
+  fellBehind(nowMs: number): void {
+    if (this.#isServer && !this.over && this.inputLag.fellBehind(nowMs)) this.#control.ping(pingPurpose.lag);
   }
 
   /** Sends a GOAWAY and ends the connection with all its streams. */

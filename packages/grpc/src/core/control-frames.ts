@@ -12,7 +12,7 @@ import type { SendScheduler } from "./send-scheduler.js";
 import { latin1Bytes } from "./text.js";
 
 /** The purpose of a PING that we send, which its acknowledgement echoes. */
-export const pingPurpose = { keepalive: 1, drain: 2 } as const;
+export const pingPurpose = { keepalive: 1, drain: 2, lag: 3 } as const;
 export type PingPurpose = (typeof pingPurpose)[keyof typeof pingPurpose];
 
 export class ControlFrames {

@@ -54,6 +54,8 @@ interface MessagePlace {
 export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   ended = false;
   arrivedMs = 0;
+  /** @internal */
+  startedMs = 0;
   // For the timer wheel.
   deadlineMs = 0;
   previousTimer: TimerEntry | undefined = undefined;
@@ -103,6 +105,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   start(endStream: boolean): void {
     const { handler, timeoutMs } = this.#request;
     const { connection, timers } = this.#config;
+    this.startedMs = connection.nowMs - connection.inputLag.msAt(connection.nowMs);
     if (timeoutMs !== undefined) timers.schedule(this, connection.nowMs + timeoutMs);
     try {
       if (handler.kind === "stream") {

@@ -79,7 +79,10 @@ export class SocketDriver {
     const nowMs = this.#timers.now();
     if (acceptPriority.isPausing) acceptPriority.afterPause(this.#putOff(chunk));
     else if (readingLimit.admits(chunk.length, nowMs)) this.#onData(chunk, nowMs);
-    else readingLimit.wait({ recentFrames: this.#recentFrames(nowMs), resume: this.#putOff(chunk) });
+    else {
+      this.#connection.fellBehind(nowMs);
+      readingLimit.wait({ recentFrames: this.#recentFrames(nowMs), resume: this.#putOff(chunk) });
+    }
   }
 
   /** Leaves the chunk in the socket. Returns the function that resumes reading. */

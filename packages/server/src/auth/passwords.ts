@@ -74,7 +74,7 @@ export class Passwords {
     const isHash = hash !== undefined && hash.length > 0;
     const queuedMs = this.#overload?.clock.now() ?? 0;
     return this.#queued(name, async () => {
-      if (request !== undefined && !this.#begins(request, queuedMs)) return abandoned;
+      if (request !== undefined && !this.#begins(name, request, queuedMs)) return abandoned;
       const hasWaited = this.#waiting.depth > 0;
       const matches = await this.#bcrypt.verify(encodeUtf8(password), isHash ? hash : await this.#hashOfNobody());
       if (this.#overload !== undefined) {
@@ -86,9 +86,9 @@ export class Passwords {
     });
   }
 
-  #begins(request: TimedCall | Pick<TimedCall, "ended">, queuedMs: number): boolean {
+  #begins(name: string, request: TimedCall | Pick<TimedCall, "ended">, queuedMs: number): boolean {
     if (this.#overload === undefined || !("arrivedMs" in request)) return !request.ended;
-    return this.#overload.rule.begins(request, queuedMs, this.#overload.clock.now(), this.#waiting.depth);
+    return this.#overload.rule.begins(request, queuedMs, this.#overload.clock.now(), this.#waiting.waitingBeside(name));
   }
 
   async #hashOfNobody(): Promise<Uint8Array> {

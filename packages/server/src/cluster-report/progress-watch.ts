@@ -3,7 +3,7 @@
  * it, writes nothing, and changes nothing in the cluster. More requests cause no more reads or tests of the links.
  */
 
-import { type LinkView, ProgressLog, type ProgressView, type Work } from "@etcd-ts/api/internal";
+import { type LinkView, ProgressLog, type ProgressView, progressWindowMs, type Work } from "@etcd-ts/api/internal";
 import type { Network, Timer } from "../env.js";
 import type { Member } from "../member/member.js";
 import { testLink } from "./link-test.js";
@@ -61,7 +61,10 @@ export class ProgressWatch {
     const seen = watch.log.view(nowMs);
     const pauses = Math.max(seen.pauses, lastHour.recentPauses(nowMs));
     const oldestCallSeconds = Math.round(this.#member.oldestWaitMs) / 1000;
-    return { ...seen, ...own, pauses, oldestCallSeconds, strangers: metrics.strangers.view(nowMs) };
+    const overloaded = [...metrics.queues.overloadedAtMs].flatMap(([kind, atMs]) =>
+      nowMs - atMs < progressWindowMs ? kind : [],
+    );
+    return { ...seen, ...own, pauses, oldestCallSeconds, overloaded, strangers: metrics.strangers.view(nowMs) };
   }
 
   stop(): void {

@@ -12,6 +12,7 @@ import { Fetches } from "@etcd-ts/store/internal";
 import type { LimitStatus } from "../refusal.js";
 import { type EarlierQueue, type FairQueue, type Flow, memberFlow } from "../scheduler/fair-queue.js";
 import { longReads, quantumMs } from "../scheduler/limits.js";
+import type { OthersWaiting } from "../scheduler/overload.js";
 import type { WorkQueue } from "../scheduler/scheduler.js";
 import { isDamage } from "../storage/checksums/damage.js";
 
@@ -33,8 +34,8 @@ export interface ReadTiming {
   isOverloaded(): boolean;
   hasSendBacklog(): boolean;
   afterSendBacklog(resume: () => void): void;
-  /** Asked when the read leaves the queue, in which so many others wait. With false, the request has ended. */
-  mayBegin(waiting: number): boolean;
+  /** Asked when the read leaves the queue, in which others may wait. With false, the request has ended. */
+  mayBegin(others: OthersWaiting): boolean;
 }
 
 export function responseTooLarge(bytesMax: number): LimitStatus {
@@ -141,7 +142,7 @@ export class LongReads {
     const enqueue = (): void =>
       this.#enqueue(read, flow, keptBytes, () => {
         const timing = budget?.timing;
-        if (timing?.mayBegin(this.#waiting.depth) === false) giveUp();
+        if (timing?.mayBegin(this.#waiting.waitingBeside(flow)) === false) giveUp();
         if (isOver) this.#release(flow);
         else if (timing === undefined) this.#slices.defer(begin, flow);
         else timing.afterSendBacklog(() => this.#slices.defer(begin, flow));

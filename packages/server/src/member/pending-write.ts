@@ -130,7 +130,7 @@ export class PendingWrite<Kind extends Outcome["kind"]> implements WaitingWrite 
     requester.isProposed = false;
     // A repeat has got the response of an earlier attempt.
     if (outcome.kind === "skipped") return ports.writes.finished(ticket, undefined, 0);
-    if (requester.ended && outcome.kind !== "failed") ports.writes.wasted(ticket, requester, ports.appliedAtMs());
+    if (outcome.kind !== "failed") ports.writes.applied(ticket, requester, ports.appliedAtMs());
     try {
       const ms = ports.appliedAtMs() - requester.arrivedMs;
       if (ms > ports.slow.msMax && outcome.kind !== "failed") ports.slow.write(requester.call, ms);

@@ -189,11 +189,9 @@ export class Requests {
   #refusesRangeEarly(requester: RequestContext, read: LongRead<unknown>): boolean {
     const { arrivedMs, flow = memberFlow } = requester;
     if (read.exceeds === undefined || this.#ranges.missedMsAt(arrivedMs) === 0) return false;
-    const waitMs = this.#ranges.msFor(this.#longReads.aheadOf(flow, this.#ports.scheduler.queues.reads));
     // The response must not tell a caller without permission how many keys there are.
-    if (waitMs === 0 || this.refusal(requester, read) !== undefined || !read.exceeds(longReads.overloadedUnits))
-      return false;
-    return this.#ranges.refuses(requester, arrivedMs, waitMs);
+    if (this.refusal(requester, read) !== undefined || !read.exceeds(longReads.overloadedUnits)) return false;
+    return this.#ranges.refusesEarly(requester, this.#longReads.aheadOf(flow, this.#ports.scheduler.queues.reads));
   }
 
   /** As `withinShare`, under the overload rule. */
@@ -202,7 +200,10 @@ export class Requests {
     const { reads } = scheduler.queues;
     const queuedMs = clock.now();
     this.#schedule(reads, requester, keptBytes, begin, () =>
-      overload.begins(requester, queuedMs, clock.now(), reads.depth()),
+      overload.begins(requester, queuedMs, clock.now(), {
+        all: reads.depth(),
+        ofFlow: reads.depth(requester.flow ?? memberFlow),
+      }),
     );
   }
 
@@ -480,7 +481,7 @@ export class Requests {
       isOverloaded: () => this.#ranges.missedMsAt(queuedMs) > 0,
       hasSendBacklog: () => hasSendBacklog(call),
       afterSendBacklog: (resume) => afterSendBacklog(clock, call, resume),
-      mayBegin: (waiting) => this.#ranges.begins(requester, queuedMs, clock.now(), waiting),
+      mayBegin: (others) => this.#ranges.begins(requester, queuedMs, clock.now(), others),
     };
   }
 

@@ -320,6 +320,12 @@ export const families: readonly Family[] = [
     "Requests refused by a full queue.",
     (m) => m.queues.rejections,
   ),
+  counters(
+    "etcd_ts_overload_refusals_total",
+    ["kind"],
+    "Calls refused because the member was overloaded and could not begin them in time.",
+    (m) => m.queues.overloadRefusals,
+  ),
   counter(
     "etcd_ts_client_connections_dismissed_total",
     "Idle connections closed to admit new ones at the connection limit.",

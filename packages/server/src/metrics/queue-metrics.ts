@@ -1,8 +1,6 @@
+import type { OverloadKind } from "@etcd-ts/api/internal";
 import { exponentialBounds } from "./histogram.js";
 import { LabelledHistograms, LabelledNumbers } from "./labelled.js";
-
-/** The kinds of call that a member refuses in an overload; see scheduler/overload.ts. */
-export type OverloadKind = "writes" | "ranges" | "sign-ins";
 
 /** Each series is labelled with the name of its queue; see scheduler/limits.ts. */
 export class QueueMetrics {

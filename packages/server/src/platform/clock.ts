@@ -20,6 +20,7 @@ export const nodeClock: Clock = {
   wallTime: () => Date.now(),
   setTimer: (delayMs: number, callback: () => void): Timer => setLongTimeout(callback, delayMs),
   isShortOfCpu: () => cpuShortage.isShort(),
+  idleMs: () => performance.nodeTiming.idleTime,
   budget: loopBudget,
   defer(callback: () => void): void {
     if (deferred.push(callback) === 1 && !isIterationOpen) setImmediate(runIteration);

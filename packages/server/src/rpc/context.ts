@@ -92,8 +92,7 @@ export class Context implements RequestContext {
 
   /** @internal */
   get startedMs(): number | undefined {
-    const { deadlineMs, timeoutMs } = this.call;
-    return deadlineMs === undefined || timeoutMs === undefined ? undefined : deadlineMs - timeoutMs;
+    return this.call.startedMs;
   }
 
   get ended(): boolean {

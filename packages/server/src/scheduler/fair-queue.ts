@@ -10,6 +10,7 @@ import type { Histogram } from "../metrics/histogram.js";
 import type { Cell } from "../metrics/labelled.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import { fullQueue, type QueueLimits, type QueueName, quantumMs, queueLimits } from "./limits.js";
+import type { OthersWaiting } from "./overload.js";
 
 /** Whose request it is: a user, else the name in a client certificate, else a connection. */
 export type Flow = string;
@@ -75,6 +76,11 @@ export class FairQueue<Item> {
 
   depthOf(flow: Flow): number {
     return this.#depth === 0 ? 0 : (this.#flows.get(flow)?.waiting.length ?? 0);
+  }
+
+  /** For `Overload.begins`. */
+  waitingBeside(flow: Flow): OthersWaiting {
+    return { all: this.#depth, ofFlow: this.depthOf(flow) };
   }
 
   /** About how many items would leave before a further one of the flow. It is 0 for a flow that has none waiting. */

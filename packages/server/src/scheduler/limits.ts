@@ -109,8 +109,10 @@ export const fullQueue = { flowShare: 0.01, overflow: 1.25 } as const;
 
 /** See overload.ts. The shares are of a call's deadline. */
 export const overload = {
-  /** A call must begin within this share. The rest is for serving it, and for time that it has spent unseen in sockets. */
+  /** A call must begin within this share. The rest is for serving it, and for its response to arrive. */
   waitShare: 0.33,
+  /** The same for a call with nothing ahead of it, of which only the time in its socket counts. */
+  unreadShare: 0.5,
   /** A queue, or the log, is blamed for a failed call that has spent this share in it. The write window then aims at it. */
   blamedShare: 0.25,
   /** A call has failed in a stall, and not in an overload, if no call was served for this share. */

@@ -7,8 +7,9 @@
  */
 
 import { errorSpecs } from "@etcd-ts/api";
+import type { OverloadKind } from "@etcd-ts/api/internal";
 import type { Cell } from "../metrics/labelled.js";
-import type { OverloadKind, QueueMetrics } from "../metrics/queue-metrics.js";
+import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import type { LimitStatus, Refusal } from "../refusal.js";
 import { overload } from "./limits.js";
 import { Pauses } from "./pauses.js";
@@ -23,6 +24,12 @@ export interface TimedCall {
   readonly ended: boolean;
   /** The call ends at once. Its client hears of that at `notBeforeMs`, if the transport can wait. */
   refuse(refusal: Refusal, notBeforeMs?: number): void;
+}
+
+/** The calls that stay in a queue when one leaves it. */
+export interface OthersWaiting {
+  readonly all: number;
+  readonly ofFlow: number;
 }
 
 /** To the client it is etcd's usual error. */
@@ -62,31 +69,27 @@ export class Overload {
     return this.#missedMs;
   }
 
-  /** Returns true if the call is refused, because it would begin too late after a further wait of `waitMs`. */
-  refuses(call: TimedCall, nowMs: number, waitMs: number): boolean {
-    const { timeoutMs } = call;
-    if (timeoutMs === undefined || timeoutMs * overload.sameDeadline > this.missedMsAt(nowMs)) return false;
-    const startedMs = startOf(call);
-    if (nowMs + waitMs <= startedMs + timeoutMs * overload.waitShare) return false;
-    // A client that retries at once would keep the member busy with refusals if they came at once.
-    const fullDelayMs = timeoutMs * (1 - overload.waitShare);
-    const dueMs = Math.min(startedMs + fullDelayMs, nowMs + overload.refusalDelayMsMax);
-    if (timeoutMs >= this.#missedMs * overload.waitShare) this.#surplus += (dueMs - startedMs) / fullDelayMs;
-    if (this.#refusals !== undefined) this.#refusals.value++;
-    this.#metrics?.overloadedAtMs.set(this.#kind, nowMs);
-    call.refuse(overloaded, dueMs);
-    return true;
+  /**
+   * Returns true if a call is refused on arrival. `ahead` calls would be served before it. Without any, it is refused only
+   * if it has spent too long in its socket, because the member then needs its time for reading.
+   */
+  refusesEarly(call: TimedCall, ahead: number): boolean {
+    const { arrivedMs } = call;
+    if (ahead > 0)
+      return this.#refuses(call, arrivedMs, arrivedMs + this.#msFor(ahead) - startOf(call), overload.waitShare);
+    return this.#refuses(call, arrivedMs, arrivedMs - startOf(call), overload.unreadShare);
   }
 
-  /**
-   * To be called when a call leaves its queue. Returns false if it has ended, or is refused now. The last waiting call is
-   * never refused, because nothing could be served instead.
-   */
-  begins(call: TimedCall, queuedMs: number, nowMs: number, othersWaiting: number): boolean {
-    if (!call.ended) return othersWaiting === 0 || !this.refuses(call, nowMs, 0);
+  /** To be called when a call leaves its queue. Returns false if it has ended, or is refused now. */
+  begins(call: TimedCall, queuedMs: number, nowMs: number, others: OthersWaiting): boolean {
+    const elapsedMs = nowMs - startOf(call);
+    const waitedMs = nowMs - queuedMs + call.arrivedMs - startOf(call);
     // A call that has lost its time elsewhere, as in an election, says nothing about this queue.
-    if (nowMs - queuedMs >= (nowMs - startOf(call)) * overload.blamedShare) this.missed(call, nowMs);
-    return false;
+    if (isLate(call, nowMs) && waitedMs >= elapsedMs * overload.blamedShare) this.missed(call, nowMs);
+    if (call.ended) return false;
+    // Nothing could be served instead of the last call. A flow's only call has delayed nobody, so only this queue counts for it.
+    if (others.all === 0) return true;
+    return !this.#refuses(call, nowMs, others.ofFlow > 0 ? elapsedMs : nowMs - queuedMs, overload.waitShare);
   }
 
   /** A call has been served. */
@@ -104,7 +107,7 @@ export class Overload {
   }
 
   /** How long serving so many calls would take at the recent rate. */
-  msFor(count: number): number {
+  #msFor(count: number): number {
     const recent = this.#recent;
     return (count * (recent.untilMs - recent.sinceMs)) / Math.max(1, recent.count);
   }
@@ -126,10 +129,31 @@ export class Overload {
     return nowMs <= startedMs ? 1 : this.#pauses.longestMs(startedMs, nowMs) / (nowMs - startedMs);
   }
 
+  /** Refuses the call if the rule covers it, and `waitMs` is more than that share of its deadline. */
+  #refuses(call: TimedCall, nowMs: number, waitMs: number, share: number): boolean {
+    const { timeoutMs } = call;
+    if (timeoutMs === undefined || timeoutMs * overload.sameDeadline > this.missedMsAt(nowMs)) return false;
+    if (waitMs <= timeoutMs * share) return false;
+    // A client that retries at once would keep the member busy with refusals if they came at once.
+    const startedMs = startOf(call);
+    const fullDelayMs = timeoutMs * (1 - overload.waitShare);
+    const dueMs = Math.min(startedMs + fullDelayMs, nowMs + overload.refusalDelayMsMax);
+    if (timeoutMs >= this.#missedMs * overload.waitShare) this.#surplus += (dueMs - startedMs) / fullDelayMs;
+    if (this.#refusals !== undefined) this.#refusals.value++;
+    this.#metrics?.overloadedAtMs.set(this.#kind, nowMs);
+    call.refuse(overloaded, dueMs);
+    return true;
+  }
+
   #prolong(nowMs: number): void {
     this.#untilMs = nowMs + this.#missedMs;
     this.#surplus = 0;
   }
+}
+
+/** Whether the caller has gone. The transport ends a call that has waited in its socket only later. */
+export function isLate(call: TimedCall, nowMs: number): boolean {
+  return call.ended || nowMs - startOf(call) >= (call.timeoutMs ?? Number.POSITIVE_INFINITY);
 }
 
 function startOf({ startedMs, arrivedMs }: TimedCall): number {

@@ -22,9 +22,16 @@ class Log {
       this.entries.push({ atMs, ticket, done });
     };
     const refuse = (refusal: Refusal): void => void this.refusals.push(refusal);
+    const call = {
+      arrivedMs: this.nowMs,
+      refuse,
+      get ended() {
+        return isAbandoned();
+      },
+    };
     const ticket = this.queue.admit(flow, bytes, this.nowMs);
     if (ticket !== undefined) propose(ticket);
-    else if (!this.queue.wait(flow, { bytes, arrivedMs: this.nowMs, isAbandoned, propose, refuse }, bytes)) {
+    else if (!this.queue.wait(flow, { bytes, arrivedMs: this.nowMs, call, propose, refuse }, bytes)) {
       refuse("requestTooManyRequests");
     }
   }

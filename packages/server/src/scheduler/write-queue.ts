@@ -9,9 +9,10 @@
 import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import { deadlineExceeded, type Refusal } from "../refusal.js";
+import { ApplyLimit } from "./apply-limit.js";
 import { type EarlierQueue, FairQueue, type Flow } from "./fair-queue.js";
 import { overload, writes } from "./limits.js";
-import { Overload, type TimedCall } from "./overload.js";
+import { isLate, Overload, type TimedCall } from "./overload.js";
 import { schedulerOf } from "./scheduler.js";
 import { WriteWindow } from "./write-window.js";
 
@@ -43,13 +44,19 @@ export interface WaitingWrite {
 /** Writes count as a backlog when one has taken this long, or when they are so many or so large that one soon may. */
 const backlog = { latencyMs: 100, bytes: 4 << 20 } as const;
 
+/** For a queue without a member. */
+const usualHeartbeatMs = 100;
+
 export class WriteQueue {
   readonly overload: Overload;
-  readonly #clock: Pick<Clock, "now">;
+  readonly #clock: Pick<Clock, "idleMs" | "now">;
   readonly #waiting: FairQueue<WaitingWrite>;
   /** Holds back all writes, whatever room the window has. */
   #mustWait: () => boolean;
   readonly #window: WriteWindow;
+  readonly #applyLimit: ApplyLimit;
+  /** The times of the last tick. */
+  #ticked = { nowMs: 0, idleMs: 0 };
   #inFlightBytes = 0;
   #expressBytes = 0;
   /** The flow that wrote last, and when. */
@@ -61,13 +68,15 @@ export class WriteQueue {
   #isDraining = false;
 
   constructor(
-    clock: Pick<Clock, "now">,
+    clock: Pick<Clock, "idleMs" | "now">,
     mustWait: () => boolean = () => false,
     metrics?: QueueMetrics,
     bytesMax?: number,
   ) {
     this.overload = new Overload("writes", metrics);
-    this.#window = new WriteWindow(schedulerOf(clock)?.budget.capMs);
+    const heartbeatMs = schedulerOf(clock)?.budget.capMs ?? usualHeartbeatMs;
+    this.#window = new WriteWindow(heartbeatMs);
+    this.#applyLimit = new ApplyLimit(heartbeatMs / 2);
     this.#clock = clock;
     this.#mustWait = mustWait;
     this.#waiting = new FairQueue("writes", clock, metrics, bytesMax);
@@ -96,8 +105,7 @@ export class WriteQueue {
    */
   refusesEarly(flow: Flow, call: TimedCall, earlier?: EarlierQueue): boolean {
     if (this.overload.missedMsAt(call.arrivedMs) === 0) return false;
-    const waitMs = this.overload.msFor(this.#waiting.aheadOf(flow, earlier));
-    return waitMs > 0 && this.overload.refuses(call, call.arrivedMs, waitMs);
+    return this.overload.refusesEarly(call, this.#waiting.aheadOf(flow, earlier));
   }
 
   /** A ticket if the write may be proposed at once; otherwise it has to `wait`. */
@@ -131,7 +139,7 @@ export class WriteQueue {
       this.#appliedAtMs = appliedAtMs;
       this.#latencyMs = appliedAtMs - ticket.arrivedMs;
       this.overload.served(appliedAtMs);
-      this.#window.applyTook(ticket.bytes, applyMs);
+      this.#applyLimit.applied(ticket.bytes, applyMs);
       if (!ticket.isExpress) this.#window.applied(ticket, appliedAtMs, this.#inFlightBytes);
     }
     if (this.#waiting.depth === 0) return;
@@ -139,8 +147,9 @@ export class WriteQueue {
     this.drain();
   }
 
-  /** A write was applied after its caller had gone. Call this before `finished`. */
-  wasted({ proposedMs }: WriteTicket, call: TimedCall, appliedAtMs: number): void {
+  /** Finds out whether a write was applied after its caller had gone. Call this before the response. */
+  applied({ proposedMs }: WriteTicket, call: TimedCall, appliedAtMs: number): void {
+    if (!isLate(call, appliedAtMs)) return;
     // Without a backlog it is the disks or the links that are slow, and fewer writes would be no faster.
     if (this.#inFlightBytes < writes.expressBytesMax && this.#waiting.depth === 0) return;
     const hasQueued = proposedMs - call.arrivedMs >= (appliedAtMs - call.arrivedMs) * overload.blamedShare;
@@ -164,6 +173,11 @@ export class WriteQueue {
       ({ item }) => this.#timeoutFrom(item) <= dueMs && (leaderlessAtMs <= dueMs || item.awaitsElection !== true),
     );
     for (const { item } of expired) item.refuse(deadlineExceeded);
+    const idleMs = this.#clock.idleMs?.() ?? 0;
+    const isIdle = idleMs - this.#ticked.idleMs > (nowMs - this.#ticked.nowMs) / 2;
+    this.#ticked = { nowMs, idleMs };
+    this.#window.tick(this.overload.missedMsAt(nowMs), isIdle);
+    this.#applyLimit.tick({ isIdleWithBacklog: isIdle && this.#waiting.depth > 0 });
     this.drain();
   }
 
@@ -185,7 +199,7 @@ export class WriteQueue {
 
   /** The last write may overshoot the window, so one of any size passes. */
   #hasRoom(nowMs: number): boolean {
-    return this.#inFlightBytes < this.#window.bytesAt(nowMs, this.overload.missedMsAt(nowMs));
+    return this.#inFlightBytes < Math.min(this.#window.bytesAt(nowMs), this.#applyLimit.bytes);
   }
 
   /** Proposes the waiting writes that have room. */
@@ -199,7 +213,11 @@ export class WriteQueue {
       if (next === undefined) break;
       const { flow, item } = next;
       const { call } = item;
-      if (call !== undefined && !this.overload.begins(call, next.sinceMs, proposedMs, this.#waiting.depth)) continue;
+      if (
+        call !== undefined &&
+        !this.overload.begins(call, next.sinceMs, proposedMs, this.#waiting.waitingBeside(flow))
+      )
+        continue;
       const { bytes, arrivedMs } = item;
       this.#saw(flow, proposedMs);
       this.#window.shares.add(flow, bytes, proposedMs);

@@ -3,7 +3,7 @@
  * writes delay another's. A flow that writes alone gets the largest window. While several write, the window is what the
  * cluster finishes within a few times the latency of an unloaded write, so it also fits slow disks and distant members.
  * On a busy machine that window is small, which costs throughput. That helps nobody unless a flow is greedy, so the window
- * has a much higher minimum otherwise.
+ * has a much higher minimum otherwise. In an overload the window is what the cluster finishes within a part of the deadline.
  */
 
 import { overload, writes } from "./limits.js";
@@ -11,9 +11,6 @@ import { WriteShares } from "./write-shares.js";
 
 const { windowBytesMin, windowBytesMax, latencyFactor, targetMsMin, largeTargetMsMin, largeBytes, sharedForMs } =
   writes;
-
-/** The speed of apply is averaged over about so many windows. */
-const appliedWindows = 4;
 
 interface AppliedWrite {
   readonly bytes: number;
@@ -29,39 +26,27 @@ export class WriteWindow {
   /** The typical latency of a write with little ahead of it. */
   #unloadedMs = 1;
   #adjustedAtMs = Number.NEGATIVE_INFINITY;
+  readonly #heartbeatMs: number;
+  /** The latency to aim at in an overload, and otherwise 0. */
+  #overloadTargetMs = 0;
+  #isIdle = false;
 
-  readonly #applyMsMax: number;
-  /** The writes that were applied lately, and how long that took. A new member starts as if they had taken no time. */
-  readonly #recent: { bytes: number; ms: number } = { bytes: windowBytesMin, ms: 0 };
-  /** What takes `#applyMsMax` to apply. */
-  #appliableBytes: number = windowBytesMax;
-  /** See `Overload.missedMsAt`. */
-  #missedMs = 0;
-
-  constructor(heartbeatMs = 100) {
-    this.#applyMsMax = heartbeatMs / 2;
+  constructor(heartbeatMs: number) {
+    this.#heartbeatMs = heartbeatMs;
   }
 
-  bytesAt(nowMs: number, missedMs: number): number {
-    this.#missedMs = missedMs;
-    return Math.min(this.#appliableBytes, this.#fairBytesAt(nowMs));
-  }
-
-  #fairBytesAt(nowMs: number): number {
-    if (this.#missedMs > 0) return this.#sharedBytes;
+  bytesAt(nowMs: number): number {
+    if (this.#overloadTargetMs > 0) return this.#sharedBytes;
     if (nowMs >= this.#sharedUntilMs) return windowBytesMax;
     return this.shares.hasGreedyFlow ? this.#sharedBytes : Math.max(this.#sharedBytes, writes.evenWindowBytesMin);
   }
 
-  applyTook(bytes: number, ms: number): void {
-    const recent = this.#recent;
-    recent.bytes += bytes;
-    // One mass delete must not make all writes look slow for long.
-    recent.ms += Math.min(ms, 2 * this.#applyMsMax);
-    this.#appliableBytes = Math.max((recent.bytes * this.#applyMsMax) / recent.ms, writes.expressBytesMax);
-    if (recent.ms < appliedWindows * this.#applyMsMax && recent.bytes < appliedWindows * windowBytesMax) return;
-    recent.bytes /= 2;
-    recent.ms /= 2;
+  /** See `Overload.missedMsAt`. `isIdle` says whether the event loop was mostly idle since the last tick. */
+  tick(missedMs: number, isIdle: boolean): void {
+    const targetMs = missedMs * overload.blamedShare;
+    // A client whose deadlines are too short for the cluster must not slow the others down.
+    this.#overloadTargetMs = targetMs < this.#heartbeatMs ? 0 : targetMs;
+    this.#isIdle = isIdle;
   }
 
   /** Another flow has written at that time. */
@@ -80,7 +65,7 @@ export class WriteWindow {
     // An election or a stalled disk must not count as typical.
     if (isUnloaded) this.#unloadedMs += (Math.min(latencyMs, 2 * this.#unloadedMs) - this.#unloadedMs) / 8;
     const leastMs = targetMsMin + (largeTargetMsMin - targetMsMin) * Math.min(1, write.bytes / largeBytes);
-    const targetMs = Math.max(leastMs, latencyFactor * this.#unloadedMs, this.#missedMs * overload.blamedShare);
+    const targetMs = Math.max(leastMs, latencyFactor * this.#unloadedMs, this.#overloadTargetMs);
     const bytes = this.#sharedBytes;
     // A write that met a mostly empty window says nothing about a full one.
     if (inFlightBytes < bytes / 2 && latencyMs <= targetMs) {
@@ -89,12 +74,11 @@ export class WriteWindow {
     }
     this.#adjustedAtMs = nowMs;
     const fitting = Math.min((inFlightBytes * targetMs) / latencyMs, 2 * bytes);
-    const leastBytes = Math.min(
-      windowBytesMin,
-      this.#missedMs > 0 ? writes.overloadedCountMin * write.bytes : Infinity,
-    );
+    const isOverloaded = this.#overloadTargetMs > 0;
+    const fewBytes = isOverloaded && !this.#isIdle ? writes.overloadedCountMin * write.bytes : windowBytesMin;
+    const leastBytes = Math.min(windowBytesMin, fewBytes);
     // In an overload a round trip takes long, so there is no time for small steps.
-    const step = this.#missedMs > 0 ? 1 / 2 : 1 / 4;
+    const step = isOverloaded ? 1 / 2 : 1 / 4;
     this.#sharedBytes = Math.min(Math.max(bytes + (fitting - bytes) * step, leastBytes), windowBytesMax);
   }
 }

@@ -1,0 +1,62 @@
+import { expect, test } from "vitest";
+import { data, frame, headers, message, request, requestPairs, reset } from "../testing/frames.js";
+import { MemoryServer } from "../testing/memory-server.js";
+import { ErrorCode, Flag, FrameType } from "./protocol.js";
+
+const path = "/t.T/Call";
+const busy = { code: 2, message: "busy" };
+const refusal = (id) => `headers ${id} :status=200 content-type=application/grpc grpc-status=2 grpc-message=busy end`;
+const serverOf = (handle) => MemoryServer.started({ services: new Map([[path, { kind: "request", handle }]]) });
+
+test("a call that ends later is over at once, and its client gets the status when it is due", () => {
+  const ended = [];
+  const server = serverOf((call) => {
+    call.endLater(busy, 500);
+    ended.push(call.ended);
+  });
+  server.receive(request(1, path, "a", [["grpc-timeout", "2S"]]), request(3, path, "b"));
+  // The end of this request comes after its message.
+  server.receive(headers(5, requestPairs(path)), data(5, message("c")), data(5, new Uint8Array(), { endStream: true }));
+  server.receive(reset(3, ErrorCode.cancel));
+  expect(ended).toEqual([true, true, true]);
+  expect(server.advance(490).said()).toEqual([]);
+  expect(server.advance(3000).said()).toEqual([refusal(1), refusal(5)]);
+  expect(server.server.connection.streamCount).toBe(0);
+});
+
+test("requests that differ in their timeout alone each have their own", () => {
+  const seen = [];
+  const server = serverOf((call) => seen.push([call.timeoutMs, call.header("token")]));
+  const timed = (id, timeout, token) =>
+    request(id, path, "", [
+      ["grpc-timeout", timeout],
+      ["token", token],
+    ]);
+  server.receive(timed(1, "2S", "a"), timed(3, "70m", "a"), timed(5, "70m", "b"), timed(7, "9S", "a"));
+  server.receive(timed(9, "0m", "a"), timed(11, "1x", "a"));
+  expect(seen).toEqual([
+    [2000, "a"],
+    [70, "a"],
+    [70, "b"],
+    [9000, "a"],
+  ]);
+  expect(server.said()).toEqual([expect.stringContaining("grpc-status=4"), expect.stringContaining("malformed")]);
+});
+
+test("a call that has waited in its socket began that much earlier", () => {
+  const lags = [];
+  const server = serverOf((call) => lags.push(call.arrivedMs - call.startedMs));
+  const callAt = (id, nowMs) => server.advance(nowMs - server.nowMs).receive(request(id, path, ""));
+  const { connection } = server.server;
+  connection.fellBehind(0);
+  const [sent] = server.frames();
+  // The client is slow to acknowledge, but the server has read all that it has sent.
+  callAt(1, 300);
+  connection.fellBehind(900);
+  expect(server.frames()).toEqual([]);
+  callAt(3, 1000);
+  server.receive(frame(FrameType.ping, Flag.ack, 0, sent.payload));
+  callAt(5, 1500);
+  callAt(7, 2000);
+  expect(lags).toEqual([0, 900, 900, 0]);
+});
