@@ -58,8 +58,12 @@ test("a leader that has removed itself stops, although no peer can tell it to", 
   leader.member.onMembershipChanged = () => {
     for (const { machine } of nodes) fabric.cut(machine.host, leader.machine.host);
   };
-  expect(await scenario.call(leader, cluster.memberRemove, { id: leader.memberId })).toMatchObject({ kind: "ok" });
+  const responded = vi.fn();
+  scenario.begin(leader, cluster.memberRemove, { id: leader.memberId }, responded);
   await scenario.until("it stops", 1500, () => leader.running === undefined);
+  await scenario.run(10);
+  // It cannot know that the others have the commit.
+  expect(responded.mock.calls).toEqual([[{ kind: "lost" }]]);
   expect(await scenario.put(await scenario.leader())).toMatchObject({ kind: "ok" });
 });
 

@@ -42,6 +42,8 @@ export interface NemesisPorts {
   readonly autoOperator?: Pick<AutoOperator, "operate"> | undefined;
   revision(): number;
   note(event: string): void;
+  /** An operation has ended as it never may. Only changes by hand are judged. */
+  report?(violation: string): void;
 }
 
 /** A fault or an operation of a run. */
@@ -444,7 +446,8 @@ export class Nemesis {
     if (!mayAdd && !mayRemove) return undefined;
     this.#changing = true;
     if (mayAdd && (!mayRemove || random.chance(0.6))) return this.#add(node, random, done);
-    return this.#remove(node, random.pick(members), done);
+    // A member that removes itself has to respond before it stops.
+    return this.#remove(node, random.chance(0.5) ? node : random.pick(members), random, done);
   }
 
   /** Adds a member, mostly a learner that is promoted later, and starts it. */
@@ -501,14 +504,22 @@ export class Nemesis {
     });
   }
 
-  #remove(node: Node, victim: Node, done: () => void): string | undefined {
+  #remove(node: Node, victim: Node, random: SimRandom, done: () => void): string | undefined {
     const id = victim.member?.memberId;
     if (id === undefined) {
       done();
       return undefined;
     }
+    const { faults, starved, operations } = this.#options;
+    const mustRespond = faults.length === 0 && !starved && !operations.includes("move-leader") && !node.removed;
+    const isKilled = random.chance(0.5);
     this.#caller.unary(node, clusterService.memberRemove, { id }, operatorTimeoutMs, (outcome) => {
-      if (outcome.kind === "ok") this.#cluster.retire(victim);
+      if (outcome.kind === "ok") {
+        this.#cluster.retire(victim);
+        if (isKilled) this.#cluster.crash(victim, { losesPower: false, downMs: 0 });
+      } else if (mustRespond && outcome.kind === "lost" && this.#cluster.leader?.member?.membership.isRemoved(id)) {
+        this.#ports.report?.(`${node.name} has not responded to the removal of ${victim.name}, which has succeeded`);
+      }
       done();
     });
     return `remove ${victim.name}`;

@@ -73,7 +73,8 @@ export interface SimOptions {
   readonly victim?: "leader" | "follower";
   /** Virtual seconds of the safety phase, or with a `mode` those of the lasting fault. */
   readonly seconds: number;
-  readonly members: 1 | 3 | 5;
+  /** Only `overrides` choose two. */
+  readonly members: 1 | 2 | 3 | 5;
   /** Whether the first members are restored from a snapshot. Only `overrides` choose it. */
   readonly restored?: boolean;
   /** Members run with `--join` of that form, under an operator of its own. With `one-url` the first member is the only founder. */

@@ -133,6 +133,7 @@ class Run implements HealedRun {
       workload: this.workload,
       revision: () => auditor.model.revision,
       note,
+      report: (violation) => this.report(violation),
     });
   }
 

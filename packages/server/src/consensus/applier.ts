@@ -39,6 +39,8 @@ export interface ApplierPorts {
   readonly machine: StateMachine;
   readonly membership: Membership;
   backend(): AppliedBackend;
+  /** @internal The change of membership at `index` is applied only after `done` has been called, in a later iteration. */
+  secureCommit?(index: number, done: () => void): void;
   /** Puts a change into force in raft; `nodeId` 0 changes nothing. */
   applyConfChange(change: ConfChange): ConfState;
   wantsResult(id: bigint): boolean;
@@ -102,6 +104,8 @@ export class Applier {
   /** Appended entries whose rows are not fetched yet, because apply is too far behind them. */
   readonly #expected: Entry[] = [];
   #refetchedAtIndex = 0;
+  /** The last change of membership whose commit is stored and sent. */
+  #securedIndex = 0;
   #index: number;
   #term: number;
   #confState: ConfState;
@@ -253,6 +257,7 @@ export class Applier {
         if (this.#ports.machine.busy ? backend.spill?.() : backend.isCongested) return this.#waitForRelief();
         const entry = batch.entries[batch.next] as Entry;
         assert(entry.index === this.#index + 1, "entries are applied once, in order");
+        if (entry.type !== EntryType.normal && this.#waitsForCommit(entry)) return;
         const fetches = backend.isCold?.() === true && !this.#ports.machine.busy ? this.#fetchesOf(entry) : undefined;
         if (fetches !== undefined && fetches.pending > 0) {
           // The following entries would otherwise wait for the disk one after the other.
@@ -323,6 +328,22 @@ export class Applier {
       if (entry.type === EntryType.normal) this.#ports.machine.fetchAhead(entry, fetches);
     }
     return fetches;
+  }
+
+  /**
+   * A member that forgot a change of membership in a crash could wait for the vote of a peer that is gone. And once a
+   * leader has applied a removal, it can no longer tell the removed member of the commit.
+   */
+  #waitsForCommit({ index }: Entry): boolean {
+    const { secureCommit, machine } = this.#ports;
+    if (secureCommit === undefined || index <= Math.max(this.#securedIndex, machine.applied.index)) return false;
+    this.#scheduled = true;
+    secureCommit(index, () => {
+      this.#securedIndex = index;
+      this.#scheduled = false;
+      this.#schedule();
+    });
+    return true;
   }
 
   /** A failed commit also ends the wait; it stops the member by itself. */

@@ -2,6 +2,7 @@
 
 import { type Message, RaftState } from "@etcd-ts/raft";
 import type { Applier } from "./applier.js";
+import { DepartingLeader } from "./departing-leader.js";
 import { FastFailover } from "./fast-failover.js";
 import { ForcedElection } from "./forced-election.js";
 import { HeadStart } from "./head-start.js";
@@ -19,6 +20,7 @@ export class Campaigns {
   readonly headStart: HeadStart;
   readonly failover: FastFailover;
   readonly forced: ForcedElection;
+  readonly departing: DepartingLeader;
   readonly #parts: ConsensusParts;
   readonly #node: Node;
   /** Whether a campaign that is under way began with this member as the only voter. */
@@ -26,7 +28,7 @@ export class Campaigns {
 
   constructor(
     parts: ConsensusParts,
-    ports: Pick<ConsensusPorts, "activeSince" | "connectedSince" | "probe">,
+    ports: Pick<ConsensusPorts, "activeSince" | "connectedSince" | "probe" | "supportsRetries">,
     node: Node,
   ) {
     this.#parts = parts;
@@ -70,6 +72,13 @@ export class Campaigns {
         if (raft.term > term) this.failover.noteEarlyElection();
         return raft.term > term;
       },
+    });
+    this.departing = new DepartingLeader({
+      ...{ memberId, clock, logger, voters },
+      electionTimeoutMs: electionTicks * heartbeatMs,
+      isOurs: (id) => ports.supportsRetries(id) === true,
+      probe: (id, done) => ports.probe(id, done),
+      campaign: () => loop.campaign(),
     });
   }
 

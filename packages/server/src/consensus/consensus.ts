@@ -6,8 +6,16 @@
  */
 
 import type { InternalField } from "@etcd-ts/api";
-import { type ConfChange, isLocalTarget, type Message, MessageType, none, type Status } from "@etcd-ts/raft";
-import type { Outcome, Sender } from "@etcd-ts/store";
+import {
+  type ConfChange,
+  ConfChangeType,
+  isLocalTarget,
+  type Message,
+  MessageType,
+  none,
+  type Status,
+} from "@etcd-ts/raft";
+import type { MembershipEffect, Outcome, Sender } from "@etcd-ts/store";
 import { OperationTimes } from "../metrics/operation-times.js";
 import type { Refusal } from "../refusal.js";
 import { asProposal, boundProposalType, repeatType } from "../retries/peer-messages.js";
@@ -24,6 +32,7 @@ import { LeaderRemoval } from "./leader-removal.js";
 import { LeaderSilence } from "./leader-silence.js";
 import { Leadership } from "./leadership.js";
 import { LogRetention } from "./log-retention.js";
+import { OwnRemoval } from "./own-removal.js";
 import { PendingRevocations } from "./pending-revocations.js";
 import type { ConsensusParts, ConsensusPorts } from "./ports.js";
 import { type ProposalDone, Proposals, type Writer } from "./proposals.js";
@@ -61,6 +70,7 @@ export class Consensus {
   readonly #campaigns: Campaigns;
   readonly #silence: LeaderSilence;
   readonly #removal: LeaderRemoval;
+  readonly #ownRemoval: OwnRemoval;
   readonly #times: OperationTimes;
   readonly #timeline = new Timeline();
   readonly #stamps: HeartbeatStamps;
@@ -102,6 +112,11 @@ export class Consensus {
       isRemoved: (id) => parts.membership.isRemoved(id),
       appliedIndex: () => this.applier.index,
     });
+    this.#ownRemoval = new OwnRemoval({
+      memberId: parts.memberId,
+      voters: () => this.applier.confState.voters,
+      isLeader: () => this.#loop.isLeader,
+    });
     this.#ticker = new Ticker(parts.clock, parts.settings.heartbeatMs, (idleMs) => this.#tick(idleMs));
   }
 
@@ -123,6 +138,7 @@ export class Consensus {
     this.#reads.stop();
     this.#appliedWaits.stop();
     this.#proposals.stop();
+    this.#ownRemoval.stop();
   }
 
   // State.
@@ -203,7 +219,9 @@ export class Consensus {
    * cancels the wait.
    */
   proposeConfChange(change: Omit<ConfChange, "id">, done: (outcome: ConfChangeOutcome) => void): () => void {
-    return this.#proposals.proposeConfChange(change, done);
+    const propose = (applied: typeof done): (() => void) => this.#proposals.proposeConfChange(change, applied);
+    const isOwnRemoval = change.type === ConfChangeType.removeNode && change.nodeId === this.#parts.memberId;
+    return isOwnRemoval ? this.#ownRemoval.wait(propose, done) : propose(done);
   }
 
   /** Delivers the result of an entry, if it was proposed on this member. */
@@ -246,6 +264,7 @@ export class Consensus {
     }
     if (message.type === MessageType.prop) this.leadership.proposalForwarded();
     this.#removal.received(message);
+    this.#campaigns.departing.received(message);
     this.#loop.step(message);
     this.#silence.received(message);
     this.waits.received(message);
@@ -265,6 +284,11 @@ export class Consensus {
   /** The last stream with another member has closed. */
   peerDisconnected(id: bigint): void {
     this.#campaigns.peerDisconnected(id);
+  }
+
+  /** @internal See `OwnRemoval.reported`. */
+  removalReported(by: bigint): boolean {
+    return this.#ownRemoval.reported(by);
   }
 
   /** Offers Raft a snapshot whose database has been received. Returns false if Raft rejects it. */
@@ -360,6 +384,7 @@ export class Consensus {
         snapshotPersisted: (snapshot, installed) => ports.install(snapshot, installed),
         send: (messages) => ports.send(this.#stamps.stamped(this.#campaigns.failover.marked(messages))),
         holdsProposals: () => this.#campaigns.failover.holdsProposals || this.#removal.isLeaving,
+        holdsElection: () => this.#campaigns.departing.holdsElection,
         isQuiet: () => heldMsMax > 0 && isQuiet(clients, quietAfterMs),
         bindsProposals: (leader) => ports.supportsRetries(leader) === true,
         forwarding: (proposals) => this.#proposals.forwarding(proposals),
@@ -395,6 +420,7 @@ export class Consensus {
         machine,
         membership,
         backend: () => ports.backend(),
+        secureCommit: (index, done) => this.#secureCommit(index, done),
         applyConfChange: (change) => this.#loop.applyConfChange(change),
         wantsResult: (id) => this.#proposals.isAwaited(id) || this.retries.isEntryAwaited,
         entryBegins: (entry) => this.retries.entryBegins(entry),
@@ -408,11 +434,7 @@ export class Consensus {
         },
         settle: (id, outcome) => ports.applied(id, outcome),
         settleConfChange: (id, outcome) => this.#proposals.settleConfChange(id, outcome),
-        membershipChanged: (effect) => {
-          this.#lookForPeers();
-          ports.membershipChanged(effect);
-          if (this.#removal.isRemoved) this.#campaigns.peerDisconnected(this.#parts.raft.lead);
-        },
+        membershipChanged: (effect) => this.#membershipChanged(effect),
         termBegan: () => this.#termBegan(),
         progressed: (applied, appliedTerm, confState, bytes) => {
           this.#proposals.progressed(appliedTerm);
@@ -532,6 +554,7 @@ export class Consensus {
     this.#silence.tick();
     this.#campaigns.headStart.ticked();
     this.#campaigns.forced.tick();
+    this.#campaigns.departing.tick();
     const now = this.#parts.clock.now();
     this.waits.tick(now, idleMs);
     this.#appliedWaits.tick(now);
@@ -540,6 +563,19 @@ export class Consensus {
     this.retries.tick(now);
     this.#retention.tick(now);
     this.#ports.ticked(now);
+  }
+
+  /** Stores the commit of the entry at `index`. A leader's messages with that commit leave meanwhile. */
+  #secureCommit(index: number, done: () => void): void {
+    this.#loop.stopPacing();
+    this.#parts.wal.saveCommit(index).then(done, (error: unknown) => this.#loop.fail(error));
+  }
+
+  #membershipChanged(effect: MembershipEffect): void {
+    this.#lookForPeers();
+    if (effect.kind === "memberRemoved" && !this.#loop.isLeader) this.#campaigns.departing.removed(effect.id);
+    this.#ports.membershipChanged(effect);
+    if (this.#removal.isRemoved) this.#campaigns.peerDisconnected(this.#parts.raft.lead);
   }
 
   #termBegan(): void {

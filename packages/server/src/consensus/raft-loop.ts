@@ -47,6 +47,8 @@ export interface RaftLoopEvents extends ProposalQueueEvents, WalQueueEvents, Pee
   failed(error: Error): void;
   /** Called first in each iteration, so that waiting reads can start a ReadIndex round. Returns their number. */
   beforeIteration(): number;
+  /** @internal While this is true the member does not campaign, and Raft's election timeout does not run. */
+  holdsElection?(): boolean;
   /** Whether reads are waiting for a round that could start now. */
   wantsIteration(): boolean;
   /** Called last in each iteration, to send the responses that have become ready. */
@@ -117,7 +119,7 @@ export class RaftLoop {
       ...shared,
       deliver: (responses) => this.#deliver(responses),
       writeEnded: () => (this.#writes.isEmpty ? this.#pokeIfNeeded() : this.poke()),
-      fail: (error) => this.#fail(error),
+      fail: (error) => this.fail(error),
     });
     this.#traffic = new PeerTraffic({ ...shared, isLeader: () => this.isLeader, released: () => this.#pokeIfNeeded() });
   }
@@ -153,11 +155,12 @@ export class RaftLoop {
   tick(): void {
     if (this.#stopped) return;
     this.#proposals.tick();
-    if (this.#stall.beforeTick()) this.#raft.tick();
+    if (this.#stall.beforeTick() && this.#events.holdsElection?.() !== true) this.#raft.tick();
     this.#pokeIfNeeded();
   }
 
   campaign(): void {
+    if (this.#events.holdsElection?.() === true) return;
     this.#raft.campaign();
     this.poke();
   }
@@ -174,6 +177,12 @@ export class RaftLoop {
 
   sendHeld(): void {
     this.#traffic.pacing.sendHeld();
+  }
+
+  /** @internal Has a leader send the entries and the commit index that it holds back, in the next iteration at the latest. */
+  stopPacing(): void {
+    this.#traffic.pacing.release();
+    this.#traffic.pacing.reset();
   }
 
   hastenElection(): void {
@@ -203,7 +212,7 @@ export class RaftLoop {
     const { committed } = this.#raft;
     const refusal = this.#raft.step(message);
     if (message.type === MessageType.appResp && refusal === undefined) this.#traffic.acknowledged(message, committed);
-    if (refusal !== undefined && isFatalRefusal(refusal)) this.#fail(new LogLostError(refusal.message));
+    if (refusal !== undefined && isFatalRefusal(refusal)) this.fail(new LogLostError(refusal.message));
     this.#pokeIfNeeded();
   }
 
@@ -242,8 +251,7 @@ export class RaftLoop {
 
   applyConfChange(change: ConfChange): ConfState {
     // The next quorum may need a paced follower.
-    this.#traffic.pacing.release();
-    this.#traffic.pacing.reset();
+    this.stopPacing();
     const state = this.#raft.applyConfChange(change);
     this.poke();
     return state;
@@ -305,7 +313,7 @@ export class RaftLoop {
       this.#traffic.watchReadQuorum();
       this.#events.afterIteration();
     } catch (error) {
-      this.#fail(error);
+      this.fail(error);
     }
   }
 
@@ -374,7 +382,8 @@ export class RaftLoop {
     for (const response of responses) if (response.to === self) this.#step(response);
   }
 
-  #fail(error: unknown): void {
+  /** @internal Stops the loop and the member, unless they have stopped already. */
+  fail(error: unknown): void {
     if (this.#stopped) return;
     this.stop();
     this.#events.failed(error instanceof Error ? error : new Error(String(error)));

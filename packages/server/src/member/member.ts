@@ -497,6 +497,11 @@ export class Member {
     this.#consensus.peerDisconnected(id);
   }
 
+  /** @internal A peer has refused this member as removed. Returns whether a call was waiting for that removal. */
+  removalReported(by: bigint): boolean {
+    return this.#consensus.removalReported(by);
+  }
+
   /** Reports whether a snapshot has reached the member `id`. */
   reportSnapshot(id: bigint, outcome: "finish" | "failure", index?: number): void {
     this.#consensus.reportSnapshot(id, outcome, index);

@@ -87,7 +87,7 @@ export class PeerNetwork implements PeerTransport {
       local,
       compression: options.env.compression,
       silenceMsMax: writeTimeoutMs,
-      removed: () => options.removed(),
+      removed: () => this.#removalReported(0n),
       isFutureVoter: (id) => this.#isFutureVoter?.(id) === true,
     });
     this.#transport = new RaftTransport({
@@ -108,7 +108,7 @@ export class PeerNetwork implements PeerTransport {
       becameActive: () => this.#member?.peerBecameActive(),
       disconnected: (id) => this.#member?.peerDisconnected(id),
       reportUnreachable: (id) => this.#member?.reportUnreachable(id),
-      removed: () => options.removed(),
+      removed: (by) => this.#removalReported(by),
       isRemoved: (id) => this.#member?.membership.isRemoved(id) ?? false,
       appliedIndex: () => this.#member?.appliedIndex ?? 0,
       sendSnapshot: (message, picker, status) => {
@@ -225,9 +225,7 @@ export class PeerNetwork implements PeerTransport {
       case "memberRemoved":
         // The others must still learn that the removal is committed, which a leader that leaves is the only one to
         // know.
-        if (effect.id === this.#options.memberId) {
-          this.#options.env.clock.setTimer(removedDelayMs, () => this.#options.removed());
-        }
+        if (effect.id === this.#options.memberId) this.#stopSoon();
         return this.#transport.removePeer(effect.id);
       case "learnerPromoted":
         return;
@@ -283,6 +281,16 @@ export class PeerNetwork implements PeerTransport {
       if (member.leader === 0n) this.#transport.redialIfSilent(last, 2 * heartbeatMs);
       last = member.leader;
     });
+  }
+
+  /** A member responds to the call that removes it before it stops. The peers repeat their reports. */
+  #removalReported(by: bigint): void {
+    if (this.#member?.removalReported(by) === true) this.#stopSoon();
+    else this.#options.removed();
+  }
+
+  #stopSoon(): void {
+    this.#options.env.clock.setTimer(removedDelayMs, () => this.#options.removed());
   }
 
   #isFutile(message: Message): boolean {

@@ -45,7 +45,7 @@ export interface PeerEnvironment {
   disconnected?(id: bigint): void;
   reportUnreachable(id: bigint): void;
   /** A peer says that this member was removed from the cluster. */
-  removed(): void;
+  removed(by: bigint): void;
 }
 
 export type StreamKind = "append" | "message";
@@ -78,7 +78,7 @@ export class Peer {
     );
     const reports = {
       reportUnreachable: () => environment.reportUnreachable(id),
-      removed: () => environment.removed(),
+      removed: () => environment.removed(id),
     };
     const { picker, status } = this;
     this.#pipeline = new Pipeline({ network, local, picker, status, responseMsMax: readTimeoutMs, ...reports });

@@ -49,6 +49,8 @@ export class RaftTransport {
   readonly #options: TransportOptions;
   readonly #peers = new Map<bigint, Peer>();
   readonly #remotes = new Map<bigint, Remote>();
+  /** The peer that was removed last, whose port may still be probed. */
+  #removed: Peer | undefined;
 
   constructor(options: TransportOptions) {
     this.#options = options;
@@ -67,7 +69,10 @@ export class RaftTransport {
   }
 
   removePeer(id: bigint): void {
-    this.#peers.get(id)?.stop();
+    const peer = this.#peers.get(id);
+    if (peer === undefined) return;
+    this.#removed = peer;
+    peer.stop();
     this.#peers.delete(id);
   }
 
@@ -92,7 +97,7 @@ export class RaftTransport {
       status: new PeerStatus(clock, logger, id, createPeerMetrics()),
       responseMsMax: readTimeoutMs,
       reportUnreachable: () => this.#options.reportUnreachable(id),
-      removed: () => this.#options.removed(),
+      removed: () => this.#options.removed(id),
     });
     this.#remotes.set(id, { pipeline, picker });
   }
@@ -154,7 +159,8 @@ export class RaftTransport {
   /** Whether every URL of a peer refuses a new connection. */
   refusesConnections(id: bigint): Promise<boolean> {
     const { network, dialTimeoutMs } = this.#options;
-    return refusesConnections(network, this.urlsOf(id), dialTimeoutMs);
+    const urls = this.#removed?.id === id ? this.#removed.picker.urls : this.urlsOf(id);
+    return refusesConnections(network, urls, dialTimeoutMs);
   }
 
   /** What is counted of the traffic with a peer; of others nothing is kept. */
@@ -204,7 +210,7 @@ export class RaftTransport {
 
   #refuse(request: ServedRequest, status: number, text: string, more: Readonly<Record<string, string>> = {}): void {
     this.#logRefusal(request, status, text);
-    const headers = { ...this.#clusterHeader(), "content-type": "text/plain; charset=utf-8", ...more };
+    const headers = { ...this.#streamHeaders(), "content-type": "text/plain; charset=utf-8", ...more };
     request.respond(status, headers, `${text}\n`);
   }
 
@@ -222,6 +228,11 @@ export class RaftTransport {
 
   #clusterHeader(): Record<string, string> {
     return { "x-etcd-cluster-id": hexId(this.#options.local.clusterId) };
+  }
+
+  /** Without a version, Go etcd takes this member for release 2.0, and ignores the status of the response. */
+  #streamHeaders(): Record<string, string> {
+    return { ...this.#clusterHeader(), "x-server-version": serverVersion };
   }
 
   /** The checks that all three kinds of requests begin with; false when the request was refused. */
@@ -296,8 +307,7 @@ export class RaftTransport {
     }
     peer.status.introduced(request.headers);
     const headers = {
-      ...this.#clusterHeader(),
-      "x-server-version": serverVersion,
+      ...this.#streamHeaders(),
       [retriesHeader]: "1",
       [batchesHeader]: "1",
       ...priorityHeaders(this.#options.local),

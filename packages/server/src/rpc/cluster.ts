@@ -34,15 +34,7 @@ export function memberFields(member: ClusterMember): MemberInit {
 
 /** What the cluster service needs of the member. */
 export type ClusterMemberPorts = AskedMember &
-  Pick<Member, "backend" | "connections" | "headerFields" | "newMemberId" | "requests">;
-
-/**
- * Calls `done` once the database has stored what is applied. A member that lost a removal or a new peer URL in a crash
- * could wait for the vote of a peer that it cannot reach.
- */
-function whenStored(member: Pick<Member, "backend">, context: Context, done: () => void): void {
-  member.backend.flush().then(done, () => context.refuse("stopped"));
-}
+  Pick<Member, "connections" | "headerFields" | "newMemberId" | "requests">;
 
 export function clusterServices(member: ClusterMemberPorts, options: ClusterServiceOptions): Handlers {
   const allMembers = (): MemberInit[] => member.membership.members().map(memberFields);
@@ -84,10 +76,8 @@ export function clusterServices(member: ClusterMemberPorts, options: ClusterServ
         if (reason !== undefined) return context.refuse(reason);
       }
       change(context, removeMemberChange(id), () => {
-        const response = { header: member.headerFields(0), members: allMembers() };
-        // A member that has removed itself is about to stop, so it responds at once.
-        if (id === member.memberId) respond(response);
-        else whenStored(member, context, () => respond(response));
+        // A member may learn of its own removal from its peers, without applying it.
+        respond({ header: member.headerFields(0), members: allMembers().filter((each) => each.id !== id) });
       });
     }),
 
@@ -96,8 +86,7 @@ export function clusterServices(member: ClusterMemberPorts, options: ClusterServ
       const urls = parseUrls(peerUrls);
       if (urls.kind === "invalid") return context.refuse("memberBadURLs");
       change(context, updateMemberChange(id, urls.urls), () => {
-        const response = { header: member.headerFields(0), members: allMembers() };
-        whenStored(member, context, () => respond(response));
+        respond({ header: member.headerFields(0), members: allMembers() });
       });
     }),
 

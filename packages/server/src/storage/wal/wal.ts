@@ -327,6 +327,20 @@ export class Wal {
     return true;
   }
 
+  /** @internal Makes it durable that the entries up to `index` are committed. They must have been saved. */
+  async saveCommit(index: number): Promise<void> {
+    this.#check();
+    // A received snapshot has replaced those entries, and nothing may be written before the hard state that covers it.
+    if (index <= this.#receivedIndex) return;
+    assert(index <= this.#lastIndex, "only a saved entry is recorded as committed");
+    if (index > this.#hardState.commit || this.#stateWaits) {
+      this.#begin();
+      this.#raiseCommit(index);
+      this.#frameState();
+      await this.#flushFramed();
+    } else await (this.#nextFlush ?? this.#flush);
+  }
+
   /** Records that the backend holds the state at `mark`; synced. `confState` must be given for index > 0. */
   async saveSnapshot(mark: SnapshotMark & { readonly confState: ConfState }): Promise<void> {
     this.#check();

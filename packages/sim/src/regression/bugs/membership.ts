@@ -3,7 +3,52 @@
 import type { Bug } from "../bug.js";
 import { small } from "../recorded-runs.js";
 
+/** Members count as healthy, and may be removed, only after five seconds. */
+const removals = {
+  ...small,
+  members: 2,
+  seconds: 8,
+  clients: 3,
+  operations: ["member-change"],
+  operationIntervalMs: 2500,
+} as const;
+
 export const membershipBugs: readonly Bug[] = [
+  {
+    name: "change-applied-before-commit-is-secured",
+    history: "our own: a change of membership is applied before its commit is stored, or sent to the removed follower",
+    file: "server/src/consensus/applier.ts",
+    find: "if (entry.type !== EntryType.normal && this.#waitsForCommit(entry)) return;",
+    replace: "",
+    unitTest: "sim/src/removal.test.ts",
+    replay: undefined,
+  },
+  {
+    name: "removed-member-does-not-respond",
+    history: "our own: a member stops without responding to the call that has removed it",
+    file: "server/src/peers/peer-network.ts",
+    find: "this.#member?.removalReported(by) === true",
+    replace: "false",
+    replay: { seed: 14, overrides: removals },
+  },
+  {
+    name: "removed-leader-responds-at-once",
+    history: "our own: the leader of two responds to its removal and is killed, before the other voter has the commit",
+    file: "server/src/consensus/own-removal.ts",
+    find: 'if (outcome.kind === "refused" || !isNeeded) end(outcome);',
+    replace: "end(outcome);",
+    unitTest: "sim/src/removal.test.ts",
+    replay: { seed: 8, overrides: removals },
+  },
+  {
+    name: "last-voter-leads-beside-go",
+    history: "our own: the last voter acknowledges writes while the removed leader of Go etcd still serves reads",
+    file: "server/src/consensus/departing-leader.ts",
+    find: "return this.#wait !== undefined;",
+    replace: "return false;",
+    unitTest: "sim/src/removal.test.ts",
+    replay: undefined,
+  },
   {
     name: "removed-leader-stops-at-once",
     history: "our own: a leader that removed itself stops before the other voter knows that this is committed",
