@@ -14,6 +14,8 @@ const renewedCount = 3;
 const abandonedTtl = 5;
 /** The final latency is that of the puts which end in so long a last part of the run. */
 const finalMs = 5000;
+/** The default election timeout. */
+const slowMs = 1000;
 
 export interface Period {
   readonly fromMs: number;
@@ -24,6 +26,8 @@ export interface Observed {
   readonly pausesMs: { readonly put: number; readonly get: number; readonly watch: number };
   /** It is infinite if no put succeeded. */
   readonly finalLatencyMs: number;
+  /** When the last put began that failed, or took longer than an election timeout, in milliseconds since the period began. */
+  readonly lastSlowPutMs: number;
   readonly hasExpired: boolean;
 }
 
@@ -32,15 +36,19 @@ export class Calls {
   readonly failures: string[] = [];
   readonly puts: { readonly endedAtMs: number; readonly ms: number }[] = [];
   readonly gets: number[] = [];
+  /** When the puts began that have not succeeded within `slowMs`, or not yet. */
+  readonly unservedSinceMs = new Set<number>();
   readonly #pending = new Set<Promise<unknown>>();
   readonly #timer: NodeJS.Timeout;
 
   constructor(client: EtcdClient, name: string) {
     this.#timer = setInterval(() => {
       const startedAtMs = performance.now();
-      this.#track("put", client.kv.put(`${keyPrefix}puts/${name}`, randomBytes(valueBytes)), (endedAtMs) =>
-        this.puts.push({ endedAtMs, ms: endedAtMs - startedAtMs }),
-      );
+      this.unservedSinceMs.add(startedAtMs);
+      this.#track("put", client.kv.put(`${keyPrefix}puts/${name}`, randomBytes(valueBytes)), (endedAtMs) => {
+        this.puts.push({ endedAtMs, ms: endedAtMs - startedAtMs });
+        if (endedAtMs - startedAtMs <= slowMs) this.unservedSinceMs.delete(startedAtMs);
+      });
       this.#track("get", client.kv.get(`${keyPrefix}absent`), (endedAtMs) => this.gets.push(endedAtMs));
     }, callIntervalMs);
   }
@@ -95,12 +103,14 @@ export class MemberClient {
   }
 
   observed(period: Period): Observed {
-    const { puts, gets } = this.#calls;
+    const { puts, gets, unservedSinceMs } = this.#calls;
+    const slow = [...unservedSinceMs].filter((sinceMs) => sinceMs < period.toMs - slowMs);
     const final = puts.filter(({ endedAtMs }) => endedAtMs > period.toMs - finalMs && endedAtMs <= period.toMs);
     const putTimes = puts.map(({ endedAtMs }) => endedAtMs);
     return {
       pausesMs: { put: pauseMs(putTimes, period), get: pauseMs(gets, period), watch: pauseMs(this.#events, period) },
       finalLatencyMs: final.length === 0 ? Number.POSITIVE_INFINITY : median(final.map(({ ms }) => ms)),
+      lastSlowPutMs: Math.max(period.fromMs, ...slow) - period.fromMs,
       hasExpired: this.#expiredAtMs <= period.toMs,
     };
   }

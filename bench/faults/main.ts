@@ -7,6 +7,7 @@
  *   --servers LIST   the clusters, separated by commas (ours,peer; with --slow-alike ours,previous). Each is `ours`, `peer` or
  *                    `previous`, or three of those with + between them, the leader first: peer+ours+ours
  *   --role ROLE      of the faulty member: `leader`, or `follower` for the second one. A cut link leads to the third
+ *   --clients WHO    `all` members have a client, or only `one` follower, the third member
  *   --seconds N      how long a fault lasts (20)
  *   --ours CMD, --peer CMD, --previous CMD, --directory DIR   as for ../main.ts
  *   --keep           keeps the members' logs and data
@@ -31,6 +32,7 @@ const { values } = parseArgs({
     "slow-alike": { type: "boolean", default: false },
     servers: { type: "string" },
     role: { type: "string", default: "leader" },
+    clients: { type: "string", default: "all" },
     seconds: { type: "string", default: "20" },
     ours: { type: "string", default: `${process.execPath} ${join(repository, "bin/etcd")}` },
     peer: { type: "string", default: join(repository, "tests/interop/bin/etcd") },
@@ -66,6 +68,7 @@ const clusters = (values.servers ?? (isAlike ? "ours,previous" : "ours,peer"))
   .map((servers) => ({ servers, commands: commandsOf(servers) }));
 const roleIndex = ["leader", "follower"].indexOf(values.role);
 if (roleIndex < 0) refuse(`--role is leader or follower, not ${values.role}`);
+if (!["all", "one"].includes(values.clients)) refuse(`--clients is all or one, not ${values.clients}`);
 const seconds = Number(values.seconds);
 if (!(seconds > 0)) refuse(`--seconds is a positive number, not ${values.seconds}`);
 
@@ -77,7 +80,7 @@ const hosts = prepareHosts();
 const rows: Row[] = [];
 
 async function measure(security: Security): Promise<void> {
-  const shared = { hosts, security, directory, seconds, keepsFiles: values.keep };
+  const shared = { hosts, security, directory, seconds, hasOneClient: values.clients === "one", keepsFiles: values.keep };
   for (const fault of chosen) {
     for (const { servers, commands } of clusters) {
       const checksTools = !isAlike && servers === "ours";

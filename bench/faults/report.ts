@@ -48,6 +48,7 @@ export function missedPromises(rows: readonly Row[], seconds: number): readonly 
 function withFaultyMember(row: Row): Record<string, boolean> {
   return {
     "clients are served again within five election timeouts": longestPauseMs(row) <= 5 * electionTimeoutMs,
+    "no put that begins later takes longer than an election timeout": row.lastSlowPutMs <= 5 * electionTimeoutMs,
     "the lead does not stay on a member that slows the calls": row.finalLatencyMs <= latencyMsMax,
     "no renewed lease is lost": row.lostLeases === 0,
     "expiry resumes": row.hasExpired,

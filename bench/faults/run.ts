@@ -15,6 +15,8 @@ export interface RunOptions extends Omit<SiteOptions, "delaysSyncs"> {
   /** The index of the faulty member; undefined if all are slow alike. */
   readonly faulty: number | undefined;
   readonly seconds: number;
+  /** Whether only the third member has clients, so that the other follower has no calls to measure. */
+  readonly hasOneClient: boolean;
   /** Whether doctor and an SDK client with all endpoints take part. */
   readonly checksTools: boolean;
   readonly keepsFiles: boolean;
@@ -44,10 +46,11 @@ export async function runFault(options: RunOptions): Promise<Result> {
 }
 
 async function observe(site: Site, options: RunOptions): Promise<Result> {
-  const { fault, faulty, seconds, checksTools } = options;
+  const { fault, faulty, seconds, checksTools, hasOneClient } = options;
   const healthy = site.members.filter((_, index) => index !== faulty);
-  const clients = site.members.map((member) => new MemberClient(site.connect("user", [member]), member.name));
-  const sdk = site.connect("user", site.members);
+  const used = hasOneClient ? [site.member(2)] : site.members;
+  const clients = used.map((member) => new MemberClient(site.connect("user", [member]), member.name));
+  const sdk = site.connect("user", used);
   // This load is the same for all servers, although only ours promises something about it.
   const sdkCalls = new Calls(sdk, "sdk");
   const leaders = new Leaders(healthy.map((member) => site.connect("root", [member])));
@@ -63,7 +66,7 @@ async function observe(site: Site, options: RunOptions): Promise<Result> {
   await delay(seconds * 1000);
 
   const period = { fromMs, toMs: performance.now() };
-  const observed = clients.filter((_, index) => index !== faulty).map((client) => client.observed(period));
+  const observed = clients.filter((_, index) => healthy.some((member) => member === used[index])).map((client) => client.observed(period));
   const worst = (figure: (each: Observed) => number): number => Math.max(...observed.map(figure));
   const lostKeys = [...new Set(clients.flatMap(({ lostKeys }) => [...lostKeys]))];
   const result: Result = {
@@ -73,6 +76,7 @@ async function observe(site: Site, options: RunOptions): Promise<Result> {
       watch: worst(({ pausesMs }) => pausesMs.watch),
     },
     finalLatencyMs: worst(({ finalLatencyMs }) => finalLatencyMs),
+    lastSlowPutMs: worst(({ lastSlowPutMs }) => lastSlowPutMs),
     hasExpired: observed.some(({ hasExpired }) => hasExpired),
     lostLeases: lostKeys.filter((key) => healthy.some(({ name }) => key.includes(name))).length,
     ...leaders.stop(),

@@ -65,12 +65,14 @@ export interface SimOptions {
   readonly incidents?: readonly IncidentKind[];
   /**
    * Adds a phase with a fault that lasts, of one member or of all alike; see lasting/phase.ts. Only `overrides` choose it, and
-   * only then are the next two drawn.
+   * only then are the next three drawn.
    */
   readonly mode?: (typeof modes)[number];
   readonly lasting?: LastingFault;
   /** Whom the fault of one member strikes. */
   readonly victim?: "leader" | "follower";
+  /** Which members have clients while the fault lasts. */
+  readonly clientsAt?: "all" | "one follower";
   /** Virtual seconds of the safety phase, or with a `mode` those of the lasting fault. */
   readonly seconds: number;
   /** Only `overrides` choose two. */
@@ -262,6 +264,7 @@ function drawLasting(drawn: SimOptions, { mode, lasting: chosen }: Overrides): O
     lasting,
     takeovers: true,
     victim: pick("victim", ["leader", "leader", "follower"] as const),
+    clientsAt: pick("clients at", ["all", "one follower"] as const),
     members: pick("lasting members", [3, 3, 5] as const),
     faults: mode === "all-slow" ? [] : pick("lasting faults", [[], passing]),
     ...{ operations: [], replicas: 0, retriers: 0, clients: 2, requestsPerSecond: 2, valueBytes: 0, priorities: [] },

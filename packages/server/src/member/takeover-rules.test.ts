@@ -13,7 +13,7 @@ const fellow = (report, more = {}) => ({
   ...more,
 });
 const situation = (own, fellows, more = {}) => ({
-  ...{ nowMs: 10_000, heartbeatMs: 100, electionTimeoutMs: 1000, own, fellows, isLeaderBusy: false },
+  ...{ nowMs: 10_000, heartbeatMs: 100, electionTimeoutMs: 1000, own, fellows, leaderBusyAtMs: 7000 },
   ...more,
 });
 
@@ -83,7 +83,7 @@ describe("a dissatisfied quorum", () => {
 
   test("waits five election timeouts for a leader that copies its database", () => {
     const after = (waitMs) =>
-      dissatisfiedQuorum(situation({ ...waiting, waitMs }, [fellow(waiting)], { isLeaderBusy: true }));
+      dissatisfiedQuorum(situation({ ...waiting, waitMs }, [fellow(waiting)], { leaderBusyAtMs: 7001 }));
     expect([after(5000), after(5001)?.length]).toEqual([undefined, 1]);
   });
 });

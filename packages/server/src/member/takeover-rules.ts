@@ -106,8 +106,8 @@ export interface Situation {
   readonly electionTimeoutMs: number;
   readonly own: ProgressReport;
   readonly fellows: readonly Fellow[];
-  /** Whether the leader has lately reported `isBusy`. */
-  readonly isLeaderBusy: boolean;
+  /** When the leader last reported `isBusy`. */
+  readonly leaderBusyAtMs: number;
 }
 
 /** Probes from which the round trip to a fellow is taken. */
@@ -116,12 +116,49 @@ const probesMin = 3;
 const countedTimeoutsMax = 2;
 /** A busy leader is replaced only after a wait of so many election timeouts. */
 const busyTimeouts = 5;
+/** It counts as busy for so many election timeouts after its report, because the waits that it has caused stay in the window. */
+const stillBusyTimeouts = 3;
 /** Election timeouts within which a probe must get its response. */
 export const probeTimeouts = 2;
+/** The size of a probe between followers. It needs more than one packet of an ordinary link. */
+export const probeBytes = 2048;
+/** The most bytes by which a follower tests its bandwidth. */
+export const trialBytesMax: number = 1 << 20;
+/** After each failed test the next one waits twice as long, up to so many election timeouts. */
+const trialPauseTimeoutsMax = 32;
+
+type Timing = Pick<Situation, "electionTimeoutMs" | "nowMs">;
+
+/** What may slow a leader without being its fault. */
+export interface LeaderWork {
+  /** See `Waits.overworkedAtMs`. */
+  readonly overworkedAtMs: number;
+  readonly isCopyingDatabase: boolean;
+  /** Whether it is quarantined, defragmenting or stopping. */
+  readonly isUnfit: boolean;
+}
+
+/** See `ProgressReport.isBusy`. */
+export function isBusy(work: LeaderWork, { nowMs, electionTimeoutMs }: Timing): boolean {
+  return nowMs - work.overworkedAtMs < electionTimeoutMs || work.isCopyingDatabase || work.isUnfit;
+}
+
+/**
+ * Whether a follower closes the connection after each probe. Its renewals may need a new connection, while the probes pass over
+ * an old one. It can then show that it is cut off. Followers that wait need no such evidence if they are a quorum.
+ */
+export function closesConnection(observed: {
+  readonly renewalWaitMs: number;
+  readonly waitingFellowCount: number;
+  readonly voterCount: number;
+}): boolean {
+  return observed.renewalWaitMs > 0 && observed.waitingFellowCount + 1 <= observed.voterCount / 2;
+}
 
 /** The dissatisfied fellows that this follower could serve much faster, if they are a quorum with it. */
 export function dissatisfiedQuorum(situation: Situation): readonly Fellow[] | undefined {
-  const { own, fellows, electionTimeoutMs, isLeaderBusy } = situation;
+  const { own, fellows, nowMs, electionTimeoutMs, leaderBusyAtMs } = situation;
+  const isLeaderBusy = nowMs - leaderBusyAtMs < stillBusyTimeouts * electionTimeoutMs;
   if (own.waitMs <= (isLeaderBusy ? busyTimeouts * electionTimeoutMs : 0)) return undefined;
   const supporters = fellows.filter(({ report, roundTrips }) => {
     if (report?.leader !== own.leader || report.term !== own.term || roundTrips.length < probesMin) return false;
@@ -131,6 +168,36 @@ export function dissatisfiedQuorum(situation: Situation): readonly Fellow[] | un
   });
   const voterCount = fellows.length + 2;
   return supporters.length + 1 > voterCount / 2 ? supporters : undefined;
+}
+
+/** One request to each supporter. All responses must have arrived before `dueMs`. */
+export interface TrialPart {
+  readonly bytes: number;
+  readonly dueMs: number;
+}
+
+/**
+ * The parts of the test that a follower sends much faster than the leader does. Otherwise the load would saturate its link as
+ * well. `bytesPerMs` is the rate at which it has received entries. There are no parts if an ordinary probe is as large.
+ */
+export function bandwidthTrial(
+  { fellows, nowMs, electionTimeoutMs }: Situation,
+  supporters: readonly Fellow[],
+  bytesPerMs: number,
+): readonly TrialPart[] {
+  // A leader sends each entry to all other voters, so the supporters also get the share of the rest.
+  const leaderBytesPerMs = (bytesPerMs * (fellows.length + 1)) / supporters.length;
+  const bytes = Math.min(Math.round(leaderBytesPerMs * electionTimeoutMs), trialBytesMax);
+  if (bytes <= probeBytes) return [];
+  const roundTripMs = Math.max(...supporters.map(({ roundTrips }) => Math.min(...roundTrips.map(({ ms }) => ms))));
+  const dueMs = nowMs + bytes / leaderBytesPerMs / advantage;
+  // A link like the leader's fails with the first part, and is spared the rest.
+  return [1 / 3, 2 / 3].map((share, i) => ({ bytes: Math.round(share * bytes), dueMs: dueMs + (i + 1) * roundTripMs }));
+}
+
+/** Election timeouts until the next test, after one that has failed. */
+export function trialPauseTimeouts(earlierFailures: number): number {
+  return Math.min(2 ** earlierFailures, trialPauseTimeoutsMax);
 }
 
 /** A fellow that cannot reach the leader, if this follower is well served and has steady links to all fellows. */

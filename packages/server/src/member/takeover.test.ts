@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { FakeClock } from "../peers/testing/fake-clock.js";
 import { Pauses } from "./leader-preference.js";
-import { Takeover, trialBytesMax } from "./takeover.js";
+import { Takeover } from "./takeover.js";
+import { trialBytesMax } from "./takeover-rules.js";
 
 const calm = { term: 2, leader: 1n, waitMs: 0, delayMs: 0, isWaiting: false, isCutOff: false, isBusy: false };
 const waiting = { ...calm, waitMs: 1500, isWaiting: true };
@@ -17,10 +18,10 @@ function voter(change = {}) {
     ...{ memberId: 2n, voters: [1n, 2n, 3n], term: 2, lead: 1n, priorities: {}, isUnfit: false, mayCampaign: true },
     ...{ idleMs: 100, waitMs: 1500, delayMs: 0, silenceMs: 0, receivedBytes: 0, overworkedAtMs: -1000 },
     // `responses`, `roundTripMs` and `incoming`, the probes that arrive before each tick, are by member id.
-    ...{ responses: {}, roundTripMs: {}, incoming: {}, bytesPerMs: 10_000, isCopyingDatabase: false },
+    ...{ responses: {}, roundTripMs: {}, incoming: {}, bytesPerMs: 10_000, isCopyingDatabase: false, readMs: 1 },
     ...change,
   };
-  const did = { probes: [], trials: [], campaignedAt: [], askedAt: [], announcements: 0 };
+  const did = { probes: [], trials: [], campaignedAt: [], askedAt: [], announcements: 0, reads: 0 };
   const handovers = { "slow-leader": 0, "cut-link": 0 };
   const begin = () => {
     did.campaignedAt.push(clock.now());
@@ -36,6 +37,10 @@ function voter(change = {}) {
         waits: { latest: state, overworkedAtMs: state.overworkedAtMs, renewalWaitMs: state.renewalWaitMs },
         forcedElection: election,
         isCopyingDatabase: state.isCopyingDatabase,
+        linearizableRead(done) {
+          did.reads++;
+          clock.setTimer(state.readMs, done);
+        },
         askForLead: () => did.askedAt.push(clock.now()),
       },
     },
@@ -140,6 +145,31 @@ describe("a dissatisfied follower", () => {
   });
 });
 
+describe("a follower without clients", () => {
+  const idle = { waitMs: 0, incoming: { 3: waiting } };
+
+  test.each([
+    [150, 0],
+    [450, 1],
+  ])("joins a fellow that waits only if its own reads wait too (%i ms)", async (readMs, count) => {
+    expect((await voterAt(3000, { ...idle, readMs })).did.campaignedAt).toHaveLength(count);
+  });
+
+  test.each([
+    ["no fellow waits", { incoming: { 1: calm, 3: calm } }],
+    ["it leads", { lead: 2n }],
+    ["it is unfit", { isUnfit: true }],
+  ])("makes no reads if %s", async (_, change) => {
+    expect((await voterAt(1000, { ...idle, ...change })).did.reads).toBe(0);
+  });
+
+  test("does not blame a new leader for reads that began under the old one", async () => {
+    const { takeover, runUntil } = await voterAt(500, { ...idle, readMs: 7000 });
+    await runUntil(3000, { term: 3, lead: 3n, readMs: 1, incoming: { 1: waiting } });
+    expect(takeover.report.isWaiting).toBe(false);
+  });
+});
+
 describe("the test of a follower's bandwidth", () => {
   /** The leader sends each follower 100 bytes per millisecond. */
   const loaded = { receivedBytes: 10_000 };
@@ -214,13 +244,18 @@ describe("a follower that is served, and whose fellow cannot reach the leader,",
 });
 
 describe("probes", () => {
+  const five = [1n, 2n, 3n, 4n, 5n];
+
   test.each([
     ["only this follower's renewals are overdue", { renewalWaitMs: 1000 }, true],
     ["its renewals are not overdue", { renewalWaitMs: 0 }, false],
     ["its fellow waits too", { renewalWaitMs: 1000, incoming: { 3: waiting } }, false],
+    ["two of four wait", { renewalWaitMs: 1000, voters: [1n, 2n, 3n, 4n], incoming: { 3: waiting } }, true],
+    ["two of five wait", { renewalWaitMs: 1000, voters: five, incoming: { 3: waiting, 4: calm } }, true],
+    ["three of five wait", { renewalWaitMs: 1000, voters: five, incoming: { 3: waiting, 4: waiting } }, false],
   ])("keep or close their connections when %s", async (_, change, closes) => {
-    const { did } = await voterAt(300, { responses: { 3: calm }, ...change });
-    expect(did.probes.map(({ closesConnection }) => closesConnection)).toEqual([closes, closes]);
+    const { did } = await voterAt(300, { responses: { 3: calm, 4: calm, 5: calm }, ...change });
+    expect(new Set(did.probes.map(({ closesConnection }) => closesConnection))).toEqual(new Set([closes]));
   });
 
   test.each([

@@ -6,18 +6,23 @@
 import { formatDuration } from "@etcd-ts/cli/go-values";
 import type { Membership } from "@etcd-ts/store";
 import type { Consensus } from "../consensus/consensus.js";
-import { advantage } from "../consensus/waits.js";
 import type { Clock, Logger } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { type Pauses, takeovers } from "./leader-preference.js";
 import {
+  bandwidthTrial,
+  closesConnection,
   cutOffFellow,
   dissatisfiedQuorum,
   type Fellow,
+  isBusy,
   longWaitTicks,
   type ProgressReport,
+  probeBytes,
   probeTimeouts,
   type Situation,
+  type TrialPart,
+  trialPauseTimeouts,
   WaitWindow,
 } from "./takeover-rules.js";
 import { VoterProbes } from "./voter-probes.js";
@@ -41,7 +46,7 @@ export interface TakeoverPorts {
   readonly electionTimeoutMs: number;
   readonly membership: Pick<Membership, "voters">;
   readonly raft: { readonly term: number; readonly lead: bigint };
-  readonly consensus: Pick<Consensus, "askForLead" | "forcedElection" | "isCopyingDatabase" | "waits">;
+  readonly consensus: Pick<Consensus, "askForLead" | "forcedElection" | "isCopyingDatabase" | "linearizableRead" | "waits">;
 }
 
 /** What a takeover shares with the preferred leader. */
@@ -56,18 +61,14 @@ export interface SharedPreference {
   announce(): void;
 }
 
-/** It needs more than one packet of an ordinary link. */
-const probeBytes = 2048;
-/** The largest request by which a follower tests its bandwidth. */
-export const trialBytesMax: number = 1 << 20;
-/** After each failed test the next one waits twice as long, up to so many election timeouts. */
-const trialPauseTimeoutsMax = 32;
 /** Ticks by which each candidate lets the one before it go first. */
 const ticksPerRank = 3;
 
 /** What is known since the waits began. */
 class Episode {
   readonly voters = new Map<bigint, VoterProbes>();
+  /** When the reads of `#read` began that have not ended, oldest first. The request timeout limits their number. */
+  readonly readsSinceMs = new Set<number>();
   /** Ticks in a row at which the rules have allowed a takeover. */
   dueTicks = 0;
   leaderBusyAtMs = Number.NEGATIVE_INFINITY;
@@ -100,9 +101,8 @@ export class Takeover {
   }
 
   get report(): ProgressReport {
-    const { memberId, raft, consensus, clock, electionTimeoutMs } = this.#ports;
+    const { memberId, raft, consensus } = this.#ports;
     const leads = raft.lead === memberId;
-    const isOverworked = clock.now() - consensus.waits.overworkedAtMs < electionTimeoutMs;
     const distanceMs = this.#distanceMs;
     const hasFailed = this.#episode?.voters.get(this.#leader)?.hasFailed;
     // Until the first probe has ended, distance may explain any wait.
@@ -114,7 +114,7 @@ export class Takeover {
       delayMs: Math.round(this.#window.delayMs),
       isWaiting: !leads && this.#window.isSuspicious(distanceMs),
       isCutOff: hasFailed === true,
-      isBusy: leads && (isOverworked || consensus.isCopyingDatabase || this.#shared.isUnfit()),
+      isBusy: leads && this.#isBusy,
     };
   }
 
@@ -135,7 +135,9 @@ export class Takeover {
     if (raft.lead !== 0n) this.#leader = raft.lead;
     const sample = consensus.waits.latest;
     const leads = raft.lead === memberId;
-    if (!leads) this.#window.add({ ...sample, waitMs: Math.max(sample.waitMs, this.#leadersWaitMs(nowMs)) });
+    const [readSinceMs = nowMs] = this.#episode?.readsSinceMs ?? [];
+    const waitMs = Math.max(sample.waitMs, nowMs - readSinceMs, this.#leadersWaitMs(nowMs));
+    if (!leads) this.#window.add({ ...sample, waitMs });
     const waits = leads ? sample.waitMs > longWaitTicks * heartbeatMs : this.#window.isSuspicious(0);
     const isAsked = nowMs - this.#askedAtMs < electionTimeoutMs;
     // A candidate may act on a report that is an election timeout old, and then needs this member's help.
@@ -147,14 +149,23 @@ export class Takeover {
     this.#episode ??= new Episode();
     const episode = this.#episode;
     const own = this.report;
-    const probesFellows = leads ? waits : own.isWaiting || this.#hasWaitingFellow(episode, nowMs);
+    const hasWaitingFellow = this.#waitingFellowCount(nowMs) > 0;
+    const probesFellows = leads ? waits : own.isWaiting || hasWaitingFellow;
     for (const id of this.#otherVoterIds()) if (id === this.#leader ? waits : probesFellows) this.#probe(episode, id);
     if (leads) return;
+    if (hasWaitingFellow && !this.#shared.isUnfit()) this.#read(episode, nowMs);
     if (own.waitMs > 0) {
       consensus.forcedElection.unwanted = this.#leader;
       this.#dissatisfiedAtMs = nowMs;
     }
     this.#decide(episode, own, nowMs);
+  }
+
+  get #isBusy(): boolean {
+    const { clock, consensus, electionTimeoutMs } = this.#ports;
+    const { waits, isCopyingDatabase } = consensus;
+    const work = { overworkedAtMs: waits.overworkedAtMs, isCopyingDatabase, isUnfit: this.#shared.isUnfit() };
+    return isBusy(work, { nowMs: clock.now(), electionTimeoutMs });
   }
 
   get #distanceMs(): number {
@@ -171,16 +182,23 @@ export class Takeover {
     this.#dissatisfiedAtMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** A follower without clients learns only from the leader that entries or leases wait. */
+  /** A follower may have no clients whose calls would show whether it is served as badly as its fellow. */
+  #read({ readsSinceMs }: Episode, nowMs: number): void {
+    readsSinceMs.add(nowMs);
+    this.#ports.consensus.linearizableRead(() => readsSinceMs.delete(nowMs));
+  }
+
+  /** Only the leader knows that the entries of its own clients, or leases, wait. */
   #leadersWaitMs(nowMs: number): number {
     const probes = this.#episode?.voters.get(this.#leader);
     if (probes?.report?.term !== this.#term || probes.report.leader !== this.#leader) return 0;
     return nowMs - probes.reportedAtMs <= (longWaitTicks + 1) * this.#ports.heartbeatMs ? probes.report.waitMs : 0;
   }
 
-  #hasWaitingFellow({ voters }: Episode, nowMs: number): boolean {
+  #waitingFellowCount(nowMs: number): number {
     const sinceMs = nowMs - this.#ports.electionTimeoutMs;
-    return [...voters.values()].some(({ report, heardAtMs }) => report?.isWaiting === true && heardAtMs > sinceMs);
+    const voters = [...(this.#episode?.voters.values() ?? [])];
+    return voters.filter(({ report, heardAtMs }) => report?.isWaiting === true && heardAtMs > sinceMs).length;
   }
 
   /** Probes to and from the leader are small, because they have to pass a link that drops large packets. */
@@ -204,10 +222,12 @@ export class Takeover {
   #send(id: bigint, paddedBytes: number): ReturnType<SharedPreference["probe"]> {
     const { memberId: from, clock, consensus, electionTimeoutMs } = this.#ports;
     const timeoutMs = probeTimeouts * electionTimeoutMs;
-    // Renewals may need a new connection, while the probes pass over an old one. A quorum that waits needs no such evidence.
-    const isAlone = this.#episode !== undefined && !this.#hasWaitingFellow(this.#episode, clock.now());
-    const closesConnection = isAlone && consensus.waits.renewalWaitMs > 0;
-    return this.#shared.probe(id, { from, progress: this.report, paddedBytes, timeoutMs, closesConnection });
+    const closes = closesConnection({
+      renewalWaitMs: consensus.waits.renewalWaitMs,
+      waitingFellowCount: this.#waitingFellowCount(clock.now()),
+      voterCount: this.#ports.membership.voters().length,
+    });
+    return this.#shared.probe(id, { from, progress: this.report, paddedBytes, timeoutMs, closesConnection: closes });
   }
 
   #noteReport(episode: Episode, id: bigint, report: ProgressReport): void {
@@ -231,7 +251,7 @@ export class Takeover {
     if (cutOff !== undefined) return this.#askForLead(cutOff);
     // The window also holds the waits of a fault that is over.
     if (supporters === undefined || nowMs < episode.nextTrialAtMs || !this.#window.isLongNow(this.#distanceMs)) return;
-    void this.#tryToReplace(episode, supporters);
+    void this.#tryToReplace(episode, supporters, bandwidthTrial(situation, supporters, this.#window.bytesPerMs));
   }
 
   /** A leader that has fallen silent is left to the election timeout. */
@@ -255,9 +275,7 @@ export class Takeover {
       };
     };
     const fellows = this.#otherVoterIds().flatMap((id) => (id === this.#leader ? [] : [fellowOf(id)]));
-    // The waits that it has caused stay in the window for a while.
-    const isLeaderBusy = nowMs - episode.leaderBusyAtMs < 3 * electionTimeoutMs;
-    return { nowMs, heartbeatMs, electionTimeoutMs, own, fellows, isLeaderBusy };
+    return { nowMs, heartbeatMs, electionTimeoutMs, own, fellows, leaderBusyAtMs: episode.leaderBusyAtMs };
   }
 
   #goesFirst(id: bigint): boolean {
@@ -266,11 +284,11 @@ export class Takeover {
     return difference > 0 || (difference === 0 && id < memberId);
   }
 
-  async #tryToReplace(episode: Episode, supporters: readonly Fellow[]): Promise<void> {
+  async #tryToReplace(episode: Episode, supporters: readonly Fellow[], trial: readonly TrialPart[]): Promise<void> {
     const { clock, electionTimeoutMs } = this.#ports;
     episode.nextTrialAtMs = Number.POSITIVE_INFINITY;
-    const isFaster = await this.#hasBandwidth(supporters);
-    const timeouts = isFaster ? 1 : Math.min(2 ** episode.failedTrials++, trialPauseTimeoutsMax);
+    const isFaster = await this.#passes(trial, supporters);
+    const timeouts = isFaster ? 1 : trialPauseTimeouts(episode.failedTrials++);
     episode.nextTrialAtMs = clock.now() + timeouts * electionTimeoutMs;
     // An exception in a deferred call ends the member in the usual way, unlike one in this promise.
     clock.defer(() => {
@@ -278,20 +296,10 @@ export class Takeover {
     });
   }
 
-  /** Whether this member sends much faster than the leader does. Otherwise the load would saturate its link as well. */
-  async #hasBandwidth(supporters: readonly Fellow[]): Promise<boolean> {
-    const { clock, electionTimeoutMs } = this.#ports;
-    // A leader sends each entry to all other voters, so the supporters also get the share of the rest.
-    const bytesPerMs = (this.#window.bytesPerMs * this.#otherVoterIds().length) / supporters.length;
-    const bytes = Math.min(Math.round(bytesPerMs * electionTimeoutMs), trialBytesMax);
-    if (bytes <= probeBytes) return true;
-    const roundTripMs = Math.max(...supporters.map(({ roundTrips }) => Math.min(...roundTrips.map(({ ms }) => ms))));
-    let dueMs = clock.now() + bytes / bytesPerMs / advantage;
-    // A link like the leader's fails with the first part, and is spared the rest.
-    for (const part of [1 / 3, 2 / 3]) {
-      const results = await Promise.all(supporters.map(({ id }) => this.#send(id, Math.round(part * bytes))));
-      dueMs += roundTripMs;
-      if (results.includes("failed") || clock.now() >= dueMs) return false;
+  async #passes(trial: readonly TrialPart[], supporters: readonly Fellow[]): Promise<boolean> {
+    for (const { bytes, dueMs } of trial) {
+      const results = await Promise.all(supporters.map(({ id }) => this.#send(id, bytes)));
+      if (results.includes("failed") || this.#ports.clock.now() >= dueMs) return false;
     }
     return true;
   }

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import type { PostRequest } from "../env.js";
-import { trialBytesMax } from "../member/takeover.js";
+import { trialBytesMax } from "../member/takeover-rules.js";
 import { PeerRoutes } from "./peer-routes.js";
 import {
   decodePreferenceRequest,

@@ -7,7 +7,7 @@ import type { ProgressReport } from "../member/takeover-rules.js";
 import { hexId, parseHexId } from "./identity.js";
 
 export const preferencePath = "/members/preference";
-/** A request may be padded up to `trialBytesMax` of member/takeover.ts. */
+/** A request may be padded up to `trialBytesMax` of member/takeover-rules.ts. */
 export const preferenceBytesMax: number = 1 << 20;
 /** A member takes about a hundred bytes. */
 const responseBytesMax = 64 * 1024;

@@ -40,7 +40,9 @@ export async function runLastingFault(
   };
   if (options.faults.length > 0) await runUntil(world.now + settleMs);
   const caller = new Caller(world, random.split("caller"), 0.3);
-  const clients = cluster.nodes.map((node, i) => new SteadyClient(node, caller, leaseIdMin + 2n * BigInt(i)));
+  const followers = cluster.nodes.filter((node) => node !== cluster.leader);
+  const hosts = options.clientsAt === "one follower" ? [random.split("clients").pick(followers)] : cluster.nodes;
+  const clients = hosts.map((node, i) => new SteadyClient(node, caller, leaseIdMin + 2n * BigInt(i)));
   for (const client of clients) client.start();
   await runUntil(world.now + warmUpMs + random.fraction() * electionMs);
   const { leader } = cluster;
@@ -64,7 +66,7 @@ export async function runLastingFault(
 
   const changes = termOf(cluster.nodes) - termBefore;
   const takeovers = takeoversOf(cluster.nodes) - takeoversBefore;
-  const pauseMs = Math.max(...judged.map(({ calls }) => longestPauseMs(calls, beganAt, endsAt - electionMs)));
+  const pauseMs = Math.max(0, ...judged.map(({ calls }) => longestPauseMs(calls, beganAt, endsAt - electionMs)));
   const judge = (): string | undefined => {
     if (mode === "all-slow") {
       const allowed = lasting.startsWith("distant") ? 0 : takeoversMax * Math.ceil(options.seconds / 600);

@@ -6,10 +6,14 @@ import { drawOptions } from "../options.js";
 import { simulate } from "../simulation.js";
 
 const violationOf = async (overrides) =>
-  (await simulate(drawOptions(1, { members: 3, faults: [], seconds: 12, ...overrides }))).violation;
+  (await simulate(drawOptions(1, { members: 3, faults: [], seconds: 12, clientsAt: "all", ...overrides }))).violation;
 
 test.each(memberFaults)("the others are served while the leader has the fault %s", async (lasting) => {
   expect(await violationOf({ mode: "one-faulty", victim: "leader", lasting })).toBeUndefined();
+});
+
+test.each(memberFaults)("the only follower with clients is served while the leader has the fault %s", async (lasting) => {
+  expect(await violationOf({ mode: "one-faulty", victim: "leader", lasting, clientsAt: "one follower" })).toBeUndefined();
 });
 
 test.each(["large-packets-out", "packet-loss", "cut-link", "thin-link", "stopped-often", "database-hangs"])(
