@@ -80,7 +80,14 @@ const hosts = prepareHosts();
 const rows: Row[] = [];
 
 async function measure(security: Security): Promise<void> {
-  const shared = { hosts, security, directory, seconds, hasOneClient: values.clients === "one", keepsFiles: values.keep };
+  const shared = {
+    hosts,
+    security,
+    directory,
+    seconds,
+    hasOneClient: values.clients === "one",
+    keepsFiles: values.keep,
+  };
   for (const fault of chosen) {
     for (const { servers, commands } of clusters) {
       const checksTools = !isAlike && servers === "ours";

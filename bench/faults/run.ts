@@ -66,7 +66,9 @@ async function observe(site: Site, options: RunOptions): Promise<Result> {
   await delay(seconds * 1000);
 
   const period = { fromMs, toMs: performance.now() };
-  const observed = clients.filter((_, index) => healthy.some((member) => member === used[index])).map((client) => client.observed(period));
+  const observed = clients
+    .filter((_, index) => healthy.some((member) => member === used[index]))
+    .map((client) => client.observed(period));
   const worst = (figure: (each: Observed) => number): number => Math.max(...observed.map(figure));
   const lostKeys = [...new Set(clients.flatMap(({ lostKeys }) => [...lostKeys]))];
   const result: Result = {

@@ -120,7 +120,7 @@ const busyTimeouts = 5;
 const stillBusyTimeouts = 3;
 /** Election timeouts within which a probe must get its response. */
 export const probeTimeouts = 2;
-/** The size of a probe between followers. It needs more than one packet of an ordinary link. */
+/** The size of a padded probe. It needs more than one packet of an ordinary link. */
 export const probeBytes = 2048;
 /** The most bytes by which a follower tests its bandwidth. */
 export const trialBytesMax: number = 1 << 20;
@@ -143,16 +143,30 @@ export function isBusy(work: LeaderWork, { nowMs, electionTimeoutMs }: Timing): 
   return nowMs - work.overworkedAtMs < electionTimeoutMs || work.isCopyingDatabase || work.isUnfit;
 }
 
-/**
- * Whether a follower closes the connection after each probe. Its renewals may need a new connection, while the probes pass over
- * an old one. It can then show that it is cut off. Followers that wait need no such evidence if they are a quorum.
- */
-export function closesConnection(observed: {
+/** What a member knows when it sends a probe. */
+export interface Prober {
+  readonly isWaiting: boolean;
+  /** See `Waits.renewalWaitMs`. */
   readonly renewalWaitMs: number;
+  /** Whether a probe of the leader has had a response since the waits began. */
+  readonly knowsDistance: boolean;
   readonly waitingFellowCount: number;
   readonly voterCount: number;
-}): boolean {
-  return observed.renewalWaitMs > 0 && observed.waitingFellowCount + 1 <= observed.voterCount / 2;
+}
+
+/** Followers that wait without being a quorum get help only if they show that they are cut off from the leader. */
+function lacksQuorum({ waitingFellowCount, voterCount }: Prober): boolean {
+  return waitingFellowCount + 1 <= voterCount / 2;
+}
+
+/** Renewals may need a new connection, while the probes pass over an old one. */
+export function closesConnection(prober: Prober): boolean {
+  return prober.renewalWaitMs > 0 && lacksQuorum(prober);
+}
+
+/** Proposals may need large packets. The first probe is small, because it has to measure the distance even then. */
+export function padsProbeOfLeader(prober: Prober): boolean {
+  return prober.isWaiting && prober.knowsDistance && lacksQuorum(prober);
 }
 
 /** The dissatisfied fellows that this follower could serve much faster, if they are a quorum with it. */

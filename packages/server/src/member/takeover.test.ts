@@ -275,11 +275,21 @@ describe("probes", () => {
     expect(probedAt(3n)).toEqual([400]);
   });
 
-  test("are padded only between followers", async () => {
+  test("are at first padded only between followers", async () => {
     const probe = { from: 2n, timeoutMs: 2000, progress: { term: 2 } };
     const sized = (...sizes) => sizes.map((paddedBytes) => ({ ...probe, paddedBytes }));
     expect((await voterAt(300)).did.probes).toMatchObject(sized(0, 2048));
     expect((await voterAt(100, { lead: 2n })).did.probes).toMatchObject(sized(0, 0));
+  });
+
+  test.each([
+    ["waits alone", {}, 2048],
+    ["waits with a quorum", { incoming: { 3: waiting } }, 0],
+    ["waits only because of its distance", { waitMs: 300, roundTripMs: { 1: 100 } }, 0],
+    ["has had no response", { responses: { 1: "failed", 3: calm } }, 0],
+  ])("of the leader are padded from the second on only by a minority: a follower that %s", async (_, change, bytes) => {
+    const { did } = await voterAt(500, { responses: { 3: calm }, ...change });
+    expect(did.probes.filter(({ id }) => id === 1n).map(({ paddedBytes }) => paddedBytes)).toEqual([0, bytes]);
   });
 
   test("are returned to a fellow that waits, for an election timeout", async () => {

@@ -17,7 +17,9 @@ import {
   type Fellow,
   isBusy,
   longWaitTicks,
+  type Prober,
   type ProgressReport,
+  padsProbeOfLeader,
   probeBytes,
   probeTimeouts,
   type Situation,
@@ -46,7 +48,10 @@ export interface TakeoverPorts {
   readonly electionTimeoutMs: number;
   readonly membership: Pick<Membership, "voters">;
   readonly raft: { readonly term: number; readonly lead: bigint };
-  readonly consensus: Pick<Consensus, "askForLead" | "forcedElection" | "isCopyingDatabase" | "linearizableRead" | "waits">;
+  readonly consensus: Pick<
+    Consensus,
+    "askForLead" | "forcedElection" | "isCopyingDatabase" | "linearizableRead" | "waits"
+  >;
 }
 
 /** What a takeover shares with the preferred leader. */
@@ -201,14 +206,26 @@ export class Takeover {
     return voters.filter(({ report, heardAtMs }) => report?.isWaiting === true && heardAtMs > sinceMs).length;
   }
 
-  /** Probes to and from the leader are small, because they have to pass a link that drops large packets. */
+  get #prober(): Prober {
+    const { clock, consensus, membership } = this.#ports;
+    return {
+      isWaiting: this.report.isWaiting,
+      renewalWaitMs: consensus.waits.renewalWaitMs,
+      knowsDistance: this.#episode?.voters.get(this.#leader)?.hasResponded === true,
+      waitingFellowCount: this.#waitingFellowCount(clock.now()),
+      voterCount: membership.voters().length,
+    };
+  }
+
+  /** The leader's own probes are small, because they have to pass a link that drops large packets. */
   #probe(episode: Episode, id: bigint): void {
     const { memberId, clock, heartbeatMs } = this.#ports;
     const probes = episode.probesOf(id);
     const sentAtMs = clock.now();
     const intervalMs = (longWaitTicks - 0.5) * heartbeatMs;
     if (!probes.begin(sentAtMs, intervalMs)) return;
-    void this.#send(id, id === this.#leader || memberId === this.#leader ? 0 : probeBytes).then((result) => {
+    const isPadded = id === this.#leader ? padsProbeOfLeader(this.#prober) : memberId !== this.#leader;
+    void this.#send(id, isPadded ? probeBytes : 0).then((result) => {
       probes.end(clock.now(), { hasFailed: result === "failed" });
       if (typeof result !== "string") this.#noteReport(episode, id, result);
       // A leader that was stopped runs now, so a probe that follows at once measures its distance.
@@ -220,13 +237,9 @@ export class Takeover {
   }
 
   #send(id: bigint, paddedBytes: number): ReturnType<SharedPreference["probe"]> {
-    const { memberId: from, clock, consensus, electionTimeoutMs } = this.#ports;
+    const { memberId: from, electionTimeoutMs } = this.#ports;
     const timeoutMs = probeTimeouts * electionTimeoutMs;
-    const closes = closesConnection({
-      renewalWaitMs: consensus.waits.renewalWaitMs,
-      waitingFellowCount: this.#waitingFellowCount(clock.now()),
-      voterCount: this.#ports.membership.voters().length,
-    });
+    const closes = closesConnection(this.#prober);
     return this.#shared.probe(id, { from, progress: this.report, paddedBytes, timeoutMs, closesConnection: closes });
   }
 

@@ -18,6 +18,10 @@ export class VoterProbes {
   #sentAtMs = Number.NEGATIVE_INFINITY;
   #isPending = false;
 
+  get hasResponded(): boolean {
+    return this.#roundTrips.length > 0;
+  }
+
   /**
    * The shortest round trip, or 0 without one. Those since `recentMs` count only if there are no others, because the calls
    * that wait now may have been sent while the distance was greater.

@@ -11,7 +11,7 @@ import type { Node } from "../cluster.js";
 import type { SimRandom } from "../random.js";
 import type { HealedRun } from "../recovery.js";
 import { inflict } from "./faults.js";
-import { abandonedTtl, SteadyClient, type TimedCall } from "./steady-client.js";
+import { abandonedTtl, SteadyClient, type TimedCall, valueBytes } from "./steady-client.js";
 
 /** Election timeouts after which the clients of healthy members are served again. */
 const recoveryTimeouts = 5;
@@ -42,7 +42,10 @@ export async function runLastingFault(
   const caller = new Caller(world, random.split("caller"), 0.3);
   const followers = cluster.nodes.filter((node) => node !== cluster.leader);
   const hosts = options.clientsAt === "one follower" ? [random.split("clients").pick(followers)] : cluster.nodes;
-  const clients = hosts.map((node, i) => new SteadyClient(node, caller, leaseIdMin + 2n * BigInt(i)));
+  // A sole client has to saturate the links by itself.
+  const limitsBandwidth = lasting === "thin-link" || lasting === "saturated-links";
+  const putBytes = valueBytes * (limitsBandwidth ? cluster.nodes.length / hosts.length : 1);
+  const clients = hosts.map((node, i) => new SteadyClient(node, caller, leaseIdMin + 2n * BigInt(i), putBytes));
   for (const client of clients) client.start();
   await runUntil(world.now + warmUpMs + random.fraction() * electionMs);
   const { leader } = cluster;

@@ -13,7 +13,7 @@ export interface TimedCall {
 }
 
 /** With three members, the leader then has to send a quarter more than 2 Mbit/s. */
-const valueBytes = 5000;
+export const valueBytes = 5000;
 const intervalMs = 100;
 const timeoutMs = 5000;
 const keptTtl = 10;
@@ -32,9 +32,11 @@ export class SteadyClient {
   #watchedRevision = 0;
   #cancelWatch: (() => void) | undefined;
   #isStopped = false;
+  readonly #valueBytes: number;
 
   /** Its leases have the ids `leaseId` and the next one. */
-  constructor(node: Node, caller: Caller, leaseId: bigint) {
+  constructor(node: Node, caller: Caller, leaseId: bigint, putBytes: number) {
+    this.#valueBytes = putBytes;
     this.node = node;
     this.#caller = caller;
     this.keptLease = leaseId;
@@ -76,7 +78,7 @@ export class SteadyClient {
 
   #put(): void {
     // The auditor tells writes apart by their values.
-    const value = bytesOf(`${this.node.name} at ${this.#caller.world.now}`.padEnd(valueBytes));
+    const value = bytesOf(`${this.node.name} at ${this.#caller.world.now}`.padEnd(this.#valueBytes));
     this.#call("put", kv.put, { key: this.#key, value }, ({ header }) => {
       this.#unseen.push({ revision: header?.revision ?? 0, call: this.#begin("watch event") });
       this.#saw(0);

@@ -12,9 +12,14 @@ test.each(memberFaults)("the others are served while the leader has the fault %s
   expect(await violationOf({ mode: "one-faulty", victim: "leader", lasting })).toBeUndefined();
 });
 
-test.each(memberFaults)("the only follower with clients is served while the leader has the fault %s", async (lasting) => {
-  expect(await violationOf({ mode: "one-faulty", victim: "leader", lasting, clientsAt: "one follower" })).toBeUndefined();
-});
+test.each(memberFaults)(
+  "the only follower with clients is served while the leader has the fault %s",
+  async (lasting) => {
+    expect(
+      await violationOf({ mode: "one-faulty", victim: "leader", lasting, clientsAt: "one follower" }),
+    ).toBeUndefined();
+  },
+);
 
 test.each(["large-packets-out", "packet-loss", "cut-link", "thin-link", "stopped-often", "database-hangs"])(
   "without takeovers they are not with %s",
