@@ -58,6 +58,8 @@ export class Waits {
   renewalWaitMs = 0;
   /** The age of the oldest uncommitted entry. It is 0 unless this member leads. */
   commitWaitMs = 0;
+  /** The last tick that saw a new proposal of this follower. */
+  proposedAtMs: number = Number.NEGATIVE_INFINITY;
   readonly #ports: WaitsPorts;
   readonly #proposed = new Backlog();
   readonly #uncommitted = new Backlog();
@@ -65,6 +67,7 @@ export class Waits {
   readonly #unapplied = new Backlog();
   readonly #writesMs: number[] = [];
   #writtenAtMs = 0;
+  #lastProposal = 0;
   #longWorkSlices = 0;
   #term = -1;
   #termSinceMs = 0;
@@ -136,10 +139,13 @@ export class Waits {
   }
 
   #waitAsFollower(nowMs: number): number {
+    const proposals = this.#ports.proposals();
+    if (proposals.last !== this.#lastProposal) this.proposedAtMs = nowMs;
+    this.#lastProposal = proposals.last;
     const readMs = this.#waitInTerm(this.#ports.readingSinceMs(), nowMs);
     // The next heartbeat may have been due at any time since the tick that saw the last one.
     const silenceMs = nowMs - this.#heardAtMs + (this.#hasHeard ? 0 : this.#ports.heartbeatMs / 2);
-    return Math.max(this.#proposed.sample(this.#ports.proposals(), nowMs), readMs, this.renewalWaitMs, silenceMs);
+    return Math.max(this.#proposed.sample(proposals, nowMs), readMs, this.renewalWaitMs, silenceMs);
   }
 
   /** Leases wait for the leader's apply. It does not count while it works, since a successor would have the same work. */

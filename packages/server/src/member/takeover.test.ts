@@ -34,7 +34,12 @@ function voter(change = {}) {
       ...{ heartbeatMs: 100, electionTimeoutMs: 1000, raft: state },
       membership: { voters: () => state.voters.map((id) => ({ id })) },
       consensus: {
-        waits: { latest: state, overworkedAtMs: state.overworkedAtMs, renewalWaitMs: state.renewalWaitMs },
+        waits: {
+          latest: state,
+          proposedAtMs: state.proposedAtMs ?? -1000,
+          overworkedAtMs: state.overworkedAtMs,
+          renewalWaitMs: state.renewalWaitMs,
+        },
         forcedElection: election,
         isCopyingDatabase: state.isCopyingDatabase,
         linearizableRead(done) {
@@ -158,6 +163,7 @@ describe("a follower without clients", () => {
   test.each([
     ["no fellow waits", { incoming: { 1: calm, 3: calm } }],
     ["it leads", { lead: 2n }],
+    ["its own clients write", { proposedAtMs: 800 }],
     ["it is unfit", { isUnfit: true }],
   ])("makes no reads if %s", async (_, change) => {
     expect((await voterAt(1000, { ...idle, ...change })).did.reads).toBe(0);

@@ -158,7 +158,7 @@ export class Takeover {
     const probesFellows = leads ? waits : own.isWaiting || hasWaitingFellow;
     for (const id of this.#otherVoterIds()) if (id === this.#leader ? waits : probesFellows) this.#probe(episode, id);
     if (leads) return;
-    if (hasWaitingFellow && !this.#shared.isUnfit()) this.#read(episode, nowMs);
+    if (hasWaitingFellow) this.#read(episode, nowMs);
     if (own.waitMs > 0) {
       consensus.forcedElection.unwanted = this.#leader;
       this.#dissatisfiedAtMs = nowMs;
@@ -189,8 +189,11 @@ export class Takeover {
 
   /** A follower may have no clients whose calls would show whether it is served as badly as its fellow. */
   #read({ readsSinceMs }: Episode, nowMs: number): void {
+    const { consensus, heartbeatMs } = this.#ports;
+    // Frequent writes show it already, and further messages would make them wait longer on a link that loses packets.
+    if (nowMs - consensus.waits.proposedAtMs <= longWaitTicks * heartbeatMs || this.#shared.isUnfit()) return;
     readsSinceMs.add(nowMs);
-    this.#ports.consensus.linearizableRead(() => readsSinceMs.delete(nowMs));
+    consensus.linearizableRead(() => readsSinceMs.delete(nowMs));
   }
 
   /** Only the leader knows that the entries of its own clients, or leases, wait. */
