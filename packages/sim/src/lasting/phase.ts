@@ -11,7 +11,7 @@ import type { Node } from "../cluster.js";
 import type { SimRandom } from "../random.js";
 import type { HealedRun } from "../recovery.js";
 import { inflict } from "./faults.js";
-import { abandonedTtl, SteadyClient, type TimedCall } from "./steady-client.js";
+import { abandonedTtl, SteadyClient, type TimedCall, valueBytes } from "./steady-client.js";
 
 /** Election timeouts after which the clients of healthy members are served again. */
 const recoveryTimeouts = 5;
@@ -40,7 +40,12 @@ export async function runLastingFault(
   };
   if (options.faults.length > 0) await runUntil(world.now + settleMs);
   const caller = new Caller(world, random.split("caller"), 0.3);
-  const clients = cluster.nodes.map((node, i) => new SteadyClient(node, caller, leaseIdMin + 2n * BigInt(i)));
+  const followers = cluster.nodes.filter((node) => node !== cluster.leader);
+  const hosts = options.clientsAt === "one follower" ? [random.split("clients").pick(followers)] : cluster.nodes;
+  // A sole client has to saturate the links by itself.
+  const limitsBandwidth = lasting === "thin-link" || lasting === "saturated-links";
+  const putBytes = valueBytes * (limitsBandwidth ? cluster.nodes.length / hosts.length : 1);
+  const clients = hosts.map((node, i) => new SteadyClient(node, caller, leaseIdMin + 2n * BigInt(i), putBytes));
   for (const client of clients) client.start();
   await runUntil(world.now + warmUpMs + random.fraction() * electionMs);
   const { leader } = cluster;
@@ -64,7 +69,7 @@ export async function runLastingFault(
 
   const changes = termOf(cluster.nodes) - termBefore;
   const takeovers = takeoversOf(cluster.nodes) - takeoversBefore;
-  const pauseMs = Math.max(...judged.map(({ calls }) => longestPauseMs(calls, beganAt, endsAt - electionMs)));
+  const pauseMs = Math.max(0, ...judged.map(({ calls }) => longestPauseMs(calls, beganAt, endsAt - electionMs)));
   const judge = (): string | undefined => {
     if (mode === "all-slow") {
       const allowed = lasting.startsWith("distant") ? 0 : takeoversMax * Math.ceil(options.seconds / 600);
