@@ -11,6 +11,7 @@ export {
   type Figures,
   type JoinMismatch,
   type LastHour,
+  type LogView,
   type MembershipStep,
   type MembershipStepKind,
   type MemberView,
@@ -62,6 +63,26 @@ export {
   type Strangers,
   type Work,
 } from "./diagnosis/progress-view.js";
+export {
+  type RecoveryRecord,
+  type RecoveryRequest,
+  type RecoveryResponse,
+  type RecoverySurvey,
+  type RemovedMember,
+  recoveryHeader,
+  recoveryPath,
+} from "./diagnosis/recovery-messages.js";
+export {
+  chooseSource,
+  isNamedBy,
+  labelOf,
+  leaderlessTimeoutsMin,
+  lostFlag,
+  planRecovery,
+  type RecoveryFacts,
+  type RecoveryPlan,
+  type RecoveryRefusal,
+} from "./diagnosis/recovery-plan.js";
 export { admissionSteps, hasRemedy, leftoverAlarmSteps, remedyFor } from "./diagnosis/remedies.js";
 export { sentence } from "./diagnosis/sentences.js";
 export { shellWord } from "./diagnosis/shell.js";

@@ -1,6 +1,7 @@
 /** What our other packages use, and users are not promised. */
 
 export { bufferDefault } from "./continuous/options.js";
+export { lastLifeOf } from "./current/last-life.js";
 export { type Presence, presenceAfter } from "./current/presence.js";
 export { setCurrentHistory } from "./current/write-record.js";
 export { OtherHistoryError } from "./error.js";

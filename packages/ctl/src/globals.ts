@@ -146,6 +146,7 @@ export async function connect(flags: FlagValues, io: Io): Promise<Connection> {
     clones: (count) => Array.from({ length: count }, (_, i) => clientNamed(`clone ${i}`, endpoints)),
     tls: options.tls,
     needsToken: credentials !== undefined && !("token" in credentials),
+    login: credentials === undefined || "token" in credentials ? undefined : credentials,
     anonymous: () => makeClient({ ...options, credentials: undefined, endpoints }),
     printer,
     endpoints,

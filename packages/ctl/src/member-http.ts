@@ -1,13 +1,16 @@
 /** Short HTTP requests to a member, limited in time and size. */
 
-import { get as getHttp, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
-import { get as getHttps } from "node:https";
+import { type IncomingHttpHeaders, type IncomingMessage, request as requestHttp } from "node:http";
+import { request as requestHttps } from "node:https";
 import type { TlsOptions } from "@etcd-ts/client";
 import { clientTlsSource, httpDialer, inForeground, wasChainRefused } from "@etcd-ts/grpc/internal";
 
 export interface HttpOptions {
   readonly tls: TlsOptions | undefined;
   readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+  /** Without it the request is a GET. */
+  readonly post?: { readonly headers: Readonly<Record<string, string>>; readonly body: string };
 }
 
 export interface HttpResponse {
@@ -30,17 +33,24 @@ export function getResponse(url: URL, options: HttpOptions): Promise<HttpRespons
   return inForeground(request(url, options));
 }
 
-async function request(url: URL, { tls, timeoutMs }: HttpOptions): Promise<HttpResponse> {
+async function request(url: URL, { tls, timeoutMs, post, signal: given }: HttpOptions): Promise<HttpResponse> {
   const signal = AbortSignal.timeout(timeoutMs);
+  const options = { signal, ...(post && { method: "POST", headers: post.headers }) };
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const send = ({ mayRepeat }: { readonly mayRepeat: boolean }): void => {
       const sent =
         url.protocol === "http:"
-          ? getHttp(url, { signal, createConnection: httpDialer() }, resolve)
-          : getHttps(url, { signal, defaultPort: 443, createConnection: httpDialer(clientTlsSource(tls)) }, resolve);
+          ? requestHttp(url, { ...options, createConnection: httpDialer() }, resolve)
+          : requestHttps(
+              url,
+              { ...options, defaultPort: 443, createConnection: httpDialer(clientTlsSource(tls)) },
+              resolve,
+            );
       sent.on("error", (error) =>
         mayRepeat && wasChainRefused(sent.socket) ? send({ mayRepeat: false }) : reject(error),
       );
+      given?.addEventListener("abort", () => sent.destroy(), { once: true });
+      sent.end(post?.body);
     };
     send({ mayRepeat: true });
   });

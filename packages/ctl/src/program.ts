@@ -24,6 +24,7 @@ import { makeMirrorCommand } from "./commands/make-mirror.js";
 import { memberCommand } from "./commands/member.js";
 import { putCommand } from "./commands/put.js";
 import { quotaCommand } from "./commands/quota.js";
+import { recoverCommand } from "./commands/recover.js";
 import { roleCommand } from "./commands/role.js";
 import { snapshotCommand } from "./commands/snapshot.js";
 import { spaceCommand } from "./commands/space.js";
@@ -69,7 +70,7 @@ const root: Command = {
     leaseCommand,
     memberCommand,
     snapshotCommand,
-    ...[backupCommand, spaceCommand, quotaCommand, topCommand, doctorCommand].map(
+    ...[backupCommand, spaceCommand, quotaCommand, topCommand, doctorCommand, recoverCommand].map(
       (own): Command => ({ ...own, escapesOutput: true }),
     ),
     exportCommand,

@@ -31,6 +31,7 @@ export { loopBudget } from "./sockets/loop-budget.js";
 export { nodeGunzip } from "./sockets/node-gunzip.js";
 export { clearTimeout, queueMicrotask, setImmediate, setInterval, setTimeout } from "./sockets/real-timers.js";
 export { isRefusal, isRefusalText } from "./sockets/refusal.js";
+export type { AdminRoute } from "./sockets/server.js";
 export { nodeChunkPool } from "./sockets/socket-driver.js";
 export type { TlsAlert } from "./sockets/tls-alert.js";
 export { type Certificate, parseCertificate, parseCertificates } from "./sockets/x509/certificate.js";

@@ -10,6 +10,7 @@ export { convertToGo } from "./bootstrap/go-directory.js";
 export { isImportOutdated } from "./bootstrap/outdated-import.js";
 export { publishAttributes } from "./bootstrap/publisher.js";
 export { tryLockForReading } from "./bootstrap/reading-lock.js";
+export { RecoveryService } from "./bootstrap/recovery-service.js";
 export { writeRestoredHistory } from "./bootstrap/restored-history.js";
 export {
   checkStoppedMember,

@@ -41,6 +41,8 @@ export interface MemberView {
   readonly lastLeaderTerm: number;
   readonly committedIndex: number;
   readonly appliedIndex: number;
+  /** Absent in Go etcd and in releases before 1.5, which cannot be the source of a recovery. */
+  readonly log?: LogView | undefined;
   /** It has found its data to be damaged. That raises no alarm while other members are healthy. */
   readonly isQuarantined: boolean;
   /** Another version of its data exists, and no majority has decided between them. Absent in Go etcd and earlier releases. */
@@ -60,6 +62,14 @@ export interface MemberView {
   readonly alarms: readonly Alarm[];
   /** Absent unless it runs with `--join`. */
   readonly autoMembership?: AutoMembershipView | undefined;
+}
+
+export interface LogView {
+  /** The last entry that is on its disk, whether or not it is committed. */
+  readonly lastIndex: number;
+  readonly lastTerm: number;
+  /** For how many election timeouts it has been running without a leader. */
+  readonly leaderlessTimeouts: number;
 }
 
 export interface PreferenceView {
@@ -180,7 +190,14 @@ export type Probe =
   /** A Go member responds at its peer port, but gives no view. */
   | { readonly kind: "responded"; readonly view?: MemberView | undefined; readonly error?: undefined }
   /** `code` is an `AbsenceCode`. Read it with `absenceOf`, since releases before 1.4 give none. */
-  | { readonly kind: "failed"; readonly view?: undefined; readonly error: string; readonly code?: string | undefined }
+  | {
+      readonly kind: "failed";
+      readonly view?: undefined;
+      readonly error: string;
+      readonly code?: string | undefined;
+      /** A process with a member's files has responded, but is still starting. */
+      readonly hasFiles?: boolean | undefined;
+    }
   /** It has never started, or `etcd console` does not know its address. */
   | { readonly kind: "unstarted" | "skipped"; readonly view?: undefined; readonly error?: undefined };
 

@@ -1,8 +1,9 @@
-/** The steps for a cluster without a quorum: bring the voters back, or begin again from the member with the most writes. */
+/** The steps for a cluster without a quorum: bring the voters back, or recover from the member with the most writes. */
 
 import { type ClusterState, nameAndUrlOf, nameOf, type ReportedMember } from "./cluster-state.js";
 import { absenceOf, isWaiting } from "./codes.js";
 import { mayDiverge } from "./histories.js";
+import { lostFlag } from "./recovery-plan.js";
 import { shellWord } from "./shell.js";
 import { checks, etcdctlAt, etcdctlFor, memberUrl, type RemedyContext, type Step, variable } from "./steps.js";
 import { hasAutoMembership, isUp } from "./topology.js";
@@ -43,6 +44,9 @@ function recoverySteps(context: RemedyContext): readonly Step[] {
   const silent = state.members.filter(
     (member) => member.isLearner && member.probe.kind !== "unstarted" && !isUp(state, member) && !isWaiting(member),
   );
+  const starts = silent.length > 0 ? [{ text: words.startLearners(namesOf(silent)), commands: [] }] : [];
+  const sources = candidates.filter(hasRecoveryRoute);
+  if (sources.length > 0) return [...starts, recoverStep(context, sources)];
   // A chosen voter is left out, because the forced start uses its files.
   const kept = state.members.filter((member) => member.isLearner || (member !== best && isUp(state, member)));
   const rejoin = best.isLearner ? [] : [words.rejoinVoters({ isAutomatic: hasAutoMembership(state) })];
@@ -53,7 +57,7 @@ function recoverySteps(context: RemedyContext): readonly Step[] {
     words.steps.moveFilesAside,
   ];
   return [
-    ...(silent.length > 0 ? [{ text: words.startLearners(namesOf(silent)), commands: [] }] : []),
+    ...starts,
     ...comparisonSteps(context, best),
     ...(best.isLearner ? restoreSteps(context, best) : [forcedStartStep(context, best)]),
     ...disarmSteps(context, best),
@@ -70,6 +74,20 @@ function candidatesIn({ members, outsiders = [], alarms }: ClusterState): readon
     .sort((a, b) => committed(b) - committed(a) || Number(a.isLearner) - Number(b.isLearner));
 }
 
+/** A view that is made from a member's metrics has its release, but not its log. */
+function hasRecoveryRoute({ probe: { view } }: ReportedMember): boolean {
+  const [major = 0, minor = 0] = view?.build?.version.split(".").map(Number) ?? [];
+  return view?.log !== undefined || major > 1 || (major === 1 && minor >= 5);
+}
+
+function recoverStep(context: RemedyContext, sources: readonly ReportedMember[]): Step {
+  const { state, words } = context;
+  const lost = state.members.filter((member) => !isUp(state, member));
+  const command = etcdctlFor(context, sources, "recover");
+  return { text: words.steps.recover, commands: [command, `${command} ${lostFlag(state, lost)} --apply`] };
+}
+
+/** For Go etcd and releases before 1.5. */
 function forcedStartStep({ words, commandLineOf }: RemedyContext, voter: ReportedMember): Step {
   const known = commandLineOf?.(voter);
   const name = voter.name === "" ? variable("NAME") : shellWord(voter.name);

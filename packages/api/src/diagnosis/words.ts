@@ -148,6 +148,8 @@ export const diagnosisWords = {
   noLeaderWithJoin: (leader: string): string =>
     `The leader ${leader} runs without --join, so it adds no member, and no other voter with it can take over. Restart the voters one by one as etcd-ts with --join.`,
   steps: {
+    recover:
+      "Only if the unreachable members are lost for good, and not just cut off from here: recover the cluster from the survivors. This loses every write that had not reached them, even if it was acknowledged. The first command prints the plan and changes nothing, and the second carries it out.",
     useUsualEnvironment: "Run the commands on its host, in its usual directory and environment.",
     addUsualFlags:
       "Run the commands on its host, with DATA_DIR set and its usual flags added. If its settings are variables, add ETCD_FORCE_NEW_CLUSTER=true to them instead.",

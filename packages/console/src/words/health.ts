@@ -385,6 +385,8 @@ export const healthWords = {
       `leader ${leader} 没有设置 --join，因此不会添加成员，也没有设置了该参数的投票成员可以接任。请以带 --join 的 etcd-ts 逐个重启投票成员。`,
   ),
   steps: both(english.steps, {
+    recover:
+      "仅当无法连接的成员已永久丢失（而不只是与这里断开）时：从幸存成员恢复集群。尚未到达它们的写入即使已确认也会丢失。第一条命令只显示计划，不做任何更改；第二条命令执行该计划。",
     useUsualEnvironment: "请在其主机上，以平时的工作目录和环境执行命令。",
     addUsualFlags:
       "请在其主机上设置 DATA_DIR，并加上平时使用的参数执行命令。如果它通过环境变量配置，请改为添加 ETCD_FORCE_NEW_CLUSTER=true。",

@@ -33,6 +33,8 @@ export interface EndpointProbe {
   /** Why the process at a peer port is no member. `error` has its own words for that. */
   readonly code?: AbsenceCode | undefined;
   readonly isPeerPort?: boolean;
+  /** The member has had no quorum since its start, and refuses gRPC. */
+  readonly isLeaderless?: boolean;
   /** Several members respond here, as behind a gateway, so only what holds for the whole cluster is kept. */
   readonly isShared?: boolean;
   readonly view?: MemberView | undefined;
@@ -87,7 +89,7 @@ export async function probeEndpoint(endpoint: string, connected: Connected): Pro
     http = { error: code === "ABORT_ERR" ? timeout : (goAlertText(text) ?? text) };
     if (unreachableCodes.includes(code)) return { endpoint, ...http };
   }
-  if (http.isPeerPort === true) return { endpoint, ...http };
+  if (http.isPeerPort === true || http.isLeaderless === true) return { endpoint, ...http };
   const grpc = await probeGrpc(endpoint, connected);
   if (http.isShared === true) return { endpoint, ...grpc, ...http, view: undefined, error: undefined };
   if (http.view !== undefined) return { endpoint, ...grpc, ...http, error: undefined };
@@ -102,7 +104,8 @@ export function httpUrlOf(endpoint: string, { tls }: Pick<Connected, "tls">): UR
   return ZonedUrl.canParse(text) ? new ZonedUrl(text) : undefined;
 }
 
-async function probeHttp(endpoint: string, connected: Connected): Promise<Parts> {
+/** The part of the probe that needs no credentials. It rejects if the address does not respond. */
+export async function probeHttp(endpoint: string, connected: Connected): Promise<Parts> {
   const base = httpUrlOf(endpoint, connected);
   if (base === undefined) return {};
   const options = { tls: connected.tls, ...connected.timed };
@@ -117,6 +120,10 @@ async function probeHttp(endpoint: string, connected: Connected): Promise<Parts>
     if (status === 400) return { error: badRequest };
     const code = status === 503 ? absenceOf({ code: headers[absenceHeader]?.toString(), error: members }) : undefined;
     if (code !== undefined) return { isPeerPort: true, code, error: members.slice(0, reasonLengthMax).trim() };
+    // The client port of a member that has had no quorum since its start gives only the report.
+    const report = status === 503 ? await getJson<ClusterReport>("/console/cluster.json") : undefined;
+    const own = report?.members?.find(({ id }) => id === report.servedBy)?.probe.view;
+    if (own !== undefined) return { view: own, report, isLeaderless: true };
     // A member that has started without its damaged database gives its view, but no list.
     const view = status === 200 || status === 503 ? await getJson<MemberView>("/members/view") : undefined;
     if (status === 200) return { isPeerPort: true, members: peerListIn(members), view };

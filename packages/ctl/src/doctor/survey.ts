@@ -208,6 +208,7 @@ function resultFor(
     const connected = own.lacksConnections ? (relayedView?.connected ?? [...probes.keys()]) : own.view.connected;
     const view: MemberView = {
       replica,
+      log: relayedView?.log,
       ...own.view,
       repair,
       autoMembership,

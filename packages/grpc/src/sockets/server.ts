@@ -71,6 +71,14 @@ export interface GrpcServerOptions {
    * @internal
    */
   readonly refusal?: () => string | undefined;
+  /** @internal It needs `http`. */
+  readonly adminRoute?: AdminRoute | undefined;
+}
+
+/** One path that is served over HTTP/1.1 on every port, even on those that otherwise serve only gRPC. */
+export interface AdminRoute {
+  readonly path: string;
+  readonly handler: HttpHandler;
 }
 
 /** How a port is served. */
@@ -101,6 +109,8 @@ export class GrpcServer {
   readonly #services: GrpcServices;
   readonly #http: HttpHandler | undefined;
   readonly #http1: HttpServer | undefined;
+  /** It is for the ports that serve only gRPC. */
+  readonly #adminHttp1: HttpServer | undefined;
   readonly #limits: ConnectionLimits;
   readonly #options: GrpcServerOptions;
   readonly #onError: OnError;
@@ -131,7 +141,11 @@ export class GrpcServer {
     });
     this.#responseGate = options.responseGate ?? options.answers;
     if (this.#responseGate !== undefined) this.#responseGate.onStuck = () => this.#closeStalled();
-    this.#http1 = options.http === undefined ? undefined : createHttp1Server(options.http, this.#limits, this.#onError);
+    const { http, adminRoute } = options;
+    const serverOf = (others: HttpHandler): HttpServer =>
+      createHttp1Server(withAdminRoute(adminRoute, others), this.#limits, this.#onError);
+    this.#http1 = http && serverOf(http);
+    this.#adminHttp1 = adminRoute && serverOf((exchange) => exchange.abort());
   }
 
   /** Open connections of all kinds, except those whose TLS handshake is in progress. */
@@ -141,7 +155,7 @@ export class GrpcServer {
 
   /** Starts listening; rejects with the system's error. The result is the address bound. */
   async listen(target: ListenTarget): Promise<AddressInfo | string> {
-    const onSocket = this.#serverOf(target);
+    const onSocket = this.acceptorOf(target);
     const port = await BoundPort.bind(target);
     this.#ports.add(port);
     port.serve(onSocket);
@@ -152,7 +166,7 @@ export class GrpcServer {
    * Serves a port's connections, including those that already wait there. Throws if there is no certificate for `tls`.
    */
   serve(port: BoundPort, service: PortService = {}): void {
-    const onSocket = this.#serverOf(service);
+    const onSocket = this.acceptorOf(service);
     this.#ports.add(port);
     port.serve(onSocket);
   }
@@ -222,6 +236,7 @@ export class GrpcServer {
     await Promise.all(closed);
     this.#timers.stop();
     this.#http1?.close();
+    this.#adminHttp1?.close();
   }
 
   /**
@@ -244,7 +259,8 @@ export class GrpcServer {
     return only === "http" ? undefined : this.#options.refusal?.();
   }
 
-  #serverOf({ tls, guard, takesPlain = false, only }: PortService): (socket: Socket) => void {
+  /** @internal Returns what takes the connections of a port. Unlike `serve`, it leaves the port open at `close`. */
+  acceptorOf({ tls, guard, takesPlain = false, only }: PortService): (socket: Socket) => void {
     const accept = (socket: Socket): void => this.accept(socket, only);
     if (tls === undefined) return accept;
     const { handshakesMax, handshakeTimeoutMs, onLimit } = this.#options;
@@ -300,7 +316,8 @@ export class GrpcServer {
   }
 
   #serveHttp1(client: Client, received: Buffer): void {
-    if (this.#http1 === undefined || client.only === "grpc") {
+    const server = client.only === "grpc" ? this.#adminHttp1 : this.#http1;
+    if (server === undefined) {
       client.destroy();
       return;
     }
@@ -310,7 +327,7 @@ export class GrpcServer {
       now: () => this.#timers.now(),
       onLimit: (limit) => this.#options.onLimit?.(limit, client.address),
     });
-    this.#http1.emit("connection", client.http1);
+    server.emit("connection", client.http1);
   }
 
   /** Of the clients that do not read, closes the one for which most is held. */
@@ -406,6 +423,12 @@ class Client implements TrackedConnection {
   destroy(): void {
     this.socket.destroy();
   }
+}
+
+function withAdminRoute(route: AdminRoute | undefined, others: HttpHandler): HttpHandler {
+  return route === undefined
+    ? others
+    : (exchange) => (exchange.target === route.path ? route.handler : others)(exchange);
 }
 
 function warn(error: unknown): void {

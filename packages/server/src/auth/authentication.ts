@@ -93,20 +93,14 @@ export class Authentication {
 
   /** Issues a token if the password is right. */
   async login(name: string, password: string, request?: { readonly ended: boolean }): Promise<Login> {
-    const { table, passwords, tokens, logger } = this.#ports;
+    const { table, tokens } = this.#ports;
     const refusal = await this.#ports.linearizableRead();
     if (refusal !== undefined) return { refusal };
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       if (!table.isEnabled) return { refusal: "authNotEnabled" };
       const authRevision = table.revision;
-      const hash = table.passwordHash(name);
-      if (hash === "none") return { refusal: "noPasswordUser" };
-      const compared = await passwords.compare(hash === undefined ? "" : name, password, hash, request);
-      if ("refusal" in compared) return compared;
-      if (!compared.matches) {
-        logger.log("warn", "invalid authentication was requested", { user: shortened(name) });
-        return { refusal: "authFailed" };
-      }
+      const refused = await this.#refusePassword(name, password, request);
+      if (refused !== undefined) return refused;
       const outcome = await this.#ports.propose(
         messageBytes(authenticateCodec, { name, simpleToken: tokens.newPrefix() }),
       );
@@ -118,6 +112,34 @@ export class Authentication {
       return "refusal" in issued ? issued : { ...issued, revision: outcome.revision };
     }
     return { refusal: "authOldRevision" };
+  }
+
+  /** @internal Identifies a caller by password or certificate, without a quorum. This member's table may be out of date. */
+  async checkLocally(
+    call: Credentials,
+    given: { readonly name: string; readonly password: string } | undefined,
+    request: { readonly ended: boolean },
+  ): Promise<Sender | Refused> {
+    const { table } = this.#ports;
+    if (!table.isEnabled) return nobody;
+    if (given === undefined) return this.#certified(call);
+    const refused = await this.#refusePassword(given.name, given.password, request);
+    return refused ?? { username: given.name, authRevision: table.revision };
+  }
+
+  async #refusePassword(
+    name: string,
+    password: string,
+    request?: { readonly ended: boolean },
+  ): Promise<Refused | undefined> {
+    const { table, passwords, logger } = this.#ports;
+    const hash = table.passwordHash(name);
+    if (hash === "none") return { refusal: "noPasswordUser" };
+    const compared = await passwords.compare(hash === undefined ? "" : name, password, hash, request);
+    if ("refusal" in compared) return compared;
+    if (compared.matches) return undefined;
+    logger.log("warn", "invalid authentication was requested", { user: shortened(name) });
+    return { refusal: "authFailed" };
   }
 
   #certified(call: Credentials): Sender {

@@ -9,6 +9,7 @@ import { OtherLogError } from "../bootstrap/matching-snapshot-record.js";
 import { refuseMisplacedLog } from "../bootstrap/misplaced-log.js";
 import type { Admission } from "../bootstrap/open-log.js";
 import { findOrphanedLog, restoreObstacle } from "../bootstrap/orphaned-log.js";
+import { stillStarting } from "../cluster-report/survey.js";
 import { BootstrapError, LostRecordsError } from "../config/bootstrap-error.js";
 import type { JoinConfig, MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
@@ -80,7 +81,7 @@ export class AutoMembership {
         if (this.#restoreObstacle !== undefined) return { code: "old-log", text: waitingOnOldLog };
         if (this.#newcomer !== undefined) return { code: "waiting-to-join", text: this.#newcomer.description };
         const heldFor = this.#checking?.heldFor;
-        if (heldFor === undefined) return { text: "it is starting" };
+        if (heldFor === undefined) return { text: stillStarting };
         return { code: "identity-in-doubt", text: `${heldAtStart} (${heldFor})` };
       },
     });

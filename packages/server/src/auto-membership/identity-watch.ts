@@ -4,7 +4,8 @@
  */
 
 import type { JoinMismatch, Rival } from "@etcd-ts/api/internal";
-import { type Message, MessageType } from "@etcd-ts/raft";
+import type { Message } from "@etcd-ts/raft";
+import { isDemoted, isFromDemotedLeader, isFromLeader } from "../bootstrap/demoted-leader.js";
 import type { Timer } from "../env.js";
 import { founderUrls } from "./addresses.js";
 import { judgeIdentity, removedReason, type Situation, type Verdict } from "./identity.js";
@@ -78,13 +79,15 @@ export class IdentityWatch {
   mustIgnore(message: Message): boolean {
     const { member } = this.#running;
     if (message.from === member.leader) return false;
+    // Raft has to learn the term of a demoted voter, or that one would never follow.
+    if (isDemoted(member, message.from)) return isFromDemotedLeader(member, message);
     const isNewTerm = message.term > member.appliedTerm && message.term > member.raftStatus().hardState.term;
     return (isFromLeader(message) || isNewTerm) && isSoleVoter(this.#ports.own());
   }
 
   /** Stops the member if the verdict on an ignored message says so. */
   handleIgnored(message: Message): void {
-    if (!isFromLeader(message)) return;
+    if (!isFromLeader(message) || isDemoted(this.#running.member, message.from)) return;
     const otherLeader = { id: message.from, url: this.#parts.callers.urlOf(message.from) };
     const verdict = judgeIdentity(gatherFacts(this.#ports.own(), [], { otherLeader }));
     if (!verdict.mayRun) this.#yield(verdict);
@@ -169,8 +172,4 @@ export class IdentityWatch {
       ...callers.announcedUrls,
     ];
   }
-}
-
-function isFromLeader({ type }: Message): boolean {
-  return type === MessageType.app || type === MessageType.heartbeat;
 }

@@ -8,6 +8,7 @@
 import { limits } from "@etcd-ts/api";
 import { type MemoryStorage, noLimit, RawNode } from "@etcd-ts/raft";
 import type { MvccOptions, WatchHubOptions } from "@etcd-ts/store";
+import { trackLog } from "../cluster-report/log-view.js";
 import type { MemberConfig } from "../config/member-config.js";
 import { applyUnitsPerTurn } from "../consensus/applier.js";
 import { LogLostError } from "../consensus/log-lost-error.js";
@@ -189,6 +190,7 @@ async function openUnderLock(
     flushResponses: options.flushResponses ?? (() => {}),
     failed,
   });
+  trackLog(member, log.log);
   if (placeholder !== undefined) member.startWithoutDatabase(placeholder.cause);
   const peers = new Map(log.members.map(({ id, peerUrls }) => [id, peerUrls]));
   return { member, peers, log: log.log, wal: log.wal, placeholder };

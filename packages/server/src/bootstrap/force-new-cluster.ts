@@ -45,6 +45,9 @@ export async function forceNewCluster(
     // No voter would be left.
     throw new BootstrapError("--force-new-cluster needs the data of a voting member");
   }
+  env.logger.log("warn", '--force-new-cluster reuses the revisions of lost writes, and "etcdctl recover" does not', {
+    advice: "see docs/incidents/quorum.md",
+  });
   await beforeChange?.();
   const others = [...ids.keys()].filter((id) => id !== memberId).sort((a, b) => (a < b ? -1 : 1));
   const { term } = opened.hardState;

@@ -140,7 +140,12 @@ async function resumeLog(
   if (isEmptyHardState(opened.hardState) && consistent.index === 0) {
     return beginAgain(env, directory, config, { wal: opened.wal, memberId: nodeId, clusterId }, options);
   }
-  checkLearners(state.membership.members(), config.maxLearners);
+  // The voters that a recovery has demoted are learners only until they have caught up.
+  const demotedIds = state.membership.demotedIds();
+  checkLearners(
+    state.membership.members().filter(({ id }) => !demotedIds.includes(id)),
+    config.maxLearners,
+  );
   if (config.discovery !== undefined) {
     const message = "discovery token is ignored since cluster already initialized; valid logs are found";
     env.logger.log("warn", message, { "wal-dir": directory });

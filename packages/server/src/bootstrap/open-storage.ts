@@ -4,6 +4,7 @@
  */
 
 import { compareBytes } from "@etcd-ts/api";
+import { RestoringIndex } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Database } from "../database.js";
@@ -23,6 +24,7 @@ import { refuseMisplacedLog } from "./misplaced-log.js";
 import { type LogOptions, type OpenedLog, openLog } from "./open-log.js";
 import { retireOtherDatabases } from "./other-databases.js";
 import { refusalOfImport } from "./outdated-import.js";
+import { openAndRecover } from "./recovery-steps.js";
 import { type RestoreParts, refuseNewerData, restoreState } from "./restore-state.js";
 
 export interface StorageOptions extends Omit<RestoreParts, "backend"> {
@@ -70,14 +72,23 @@ async function open(
       throw new BootstrapError(describeRecordedDamage(found.directory, finding));
     }
     const loaded = await loadCheckpoint(env, memberDirectory, live.backend, readOwner(live.database));
-    const state = restoreState(env, config, { ...options, backend: live.backend, rows: loaded?.rows });
+    const { backend } = live;
+    const rows = loaded?.rows ?? new RestoringIndex();
+    const state = restoreState(env, config, { ...options, backend, rows });
     const { membership } = state;
     refuseNewerData(live.backend, membership);
     const facts = databaseFacts(found, live.backend, membership);
     if (hasAppliedOnlyFounding(facts.applied)) await refuseMisplacedLog(env, config, facts.owner);
-    log = await openLog(env, directories, config, { facts, membership, isImported: found.isImported }, options.log);
-    const { metadata, lastIndex } = log.wal;
     const { owner } = facts;
+    log = await openAndRecover({ env, ...directories, backend, owner, state, rows }, () => {
+      const restored = {
+        facts: { ...facts, applied: state.machine.applied },
+        membership,
+        isImported: found.isImported,
+      };
+      return openLog(env, directories, config, restored, options.log);
+    });
+    const { metadata, lastIndex } = log.wal;
     if (owner === undefined || compareBytes(owner, metadata) !== 0) await writeOwner(live.database, metadata);
     await found.accept();
     const hadOwner = owner !== undefined;

@@ -26,6 +26,7 @@ import { DatabaseBehindLogError } from "./matching-snapshot-record.js";
 import { openLog } from "./open-log.js";
 import type { OpenedStorage, StorageOptions } from "./open-storage.js";
 import { restoreState } from "./restore-state.js";
+import { hasPlan } from "./stored-plan.js";
 
 export interface Placeholder {
   /** Says why the database cannot be used. */
@@ -50,6 +51,8 @@ export async function openWithPlaceholder(
   // Both flags make the database the only evidence of what the member had.
   if (!(cause instanceof Error) || config.forceNewCluster || config.unsafeRejoin) throw cause;
   if (!(await isDatabaseLost(env, memberDirectory, cause)) || !(await Wal.exists(disk, walDirectory))) throw cause;
+  // The steps of a recovery may have begun, and then this member must not take part in its old cluster.
+  if (await hasPlan(disk, memberDirectory)) throw cause;
   let live: Live | undefined;
   try {
     const { mark, peerIds } = await readPeers(env, walDirectory);

@@ -4,11 +4,9 @@
  * our database.
  */
 
-import { emptyBytes, limits } from "@etcd-ts/api";
+import { limits } from "@etcd-ts/api";
 import { decodeMetadata } from "@etcd-ts/api/etcdserverpb";
-import { decodeConfChange } from "@etcd-ts/api/raftpb";
-import { type ConfChange, type Entry, EntryType } from "@etcd-ts/raft";
-import { confStateOf, type Membership, storeConfState } from "@etcd-ts/store";
+import type { Membership } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
@@ -21,6 +19,7 @@ import { finishSwitch, unfinishedSwitch } from "../storage/snapshot/finish-switc
 import { checkUnused, hasGoDatabase, importGoDatabase } from "../storage/snapshot/import-go-database.js";
 import { listSegments, readLog, segmentsFrom } from "../storage/wal/log-reader.js";
 import { Wal } from "../storage/wal/wal.js";
+import { applyEntry } from "./apply-entry.js";
 import { checkRows } from "./check-rows.js";
 import { databaseFacts } from "./database-facts.js";
 import { describeFile, type FoundDatabase, liveDirectory } from "./find-database.js";
@@ -216,19 +215,4 @@ async function applyLog(
     if (backend.isCongested) await backend.whenRelieved();
   }
   return decodeMetadata(log.metadata).nodeId;
-}
-
-function applyEntry(entry: Entry, backend: BufferedBackend, { machine, membership }: MemberState): void {
-  if (entry.type === EntryType.normal) {
-    const options = { shouldApply: true, wantsResult: () => false, nowMs: 0 };
-    machine.apply(entry, options, Number.POSITIVE_INFINITY);
-    return;
-  }
-  const { type, nodeId, context = emptyBytes } = decodeConfChange(entry.data ?? emptyBytes);
-  const change = { type, nodeId, context } as ConfChange & { readonly context: Uint8Array };
-  if (membership.refusal(change) === undefined) {
-    membership.apply(change);
-    storeConfState(backend, confStateOf(membership.members()));
-  }
-  machine.sealEntry(entry.index, entry.term);
 }

@@ -5,6 +5,7 @@ import type { BackupView, MemberView } from "@etcd-ts/api/internal";
 import { build } from "@etcd-ts/api/internal/build";
 import type { Member } from "../member/member.js";
 import { serverVersion } from "../version.js";
+import { logViewOf } from "./log-view.js";
 
 export const memberViewPath = "/members/view";
 
@@ -34,6 +35,7 @@ export function trackMemberView(member: Member): () => MemberView {
       leader: String(member.leader),
       committedIndex: member.committedIndex,
       appliedIndex: member.appliedIndex,
+      log: logViewOf(member),
       isQuarantined: member.quarantine.isActive,
       isDisputed: member.quarantine.data.isDisputed,
       repair: member.quarantine.repairState,

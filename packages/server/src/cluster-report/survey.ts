@@ -16,6 +16,9 @@ import type { Member } from "../member/member.js";
 import { memberViewPath, trackMemberView } from "./member-view.js";
 import { probeTimeoutMs, redacted, shared } from "./report.js";
 
+/** What the peer port of a process with `--join` says while it opens its files. */
+export const stillStarting = "it is starting";
+
 const sharedMs = 500;
 const responseBytesMax = 64 * 1024;
 
@@ -28,27 +31,33 @@ class AbsenceError extends Error {
   }
 }
 
-/** The returned function never rejects. Nothing is sent to other members unless it is called. */
+class StartingError extends Error {}
+
+/** The report for everyone. The returned function never rejects. Nothing is sent to other members unless it is called. */
 export function clusterSurvey(member: Member, network: Network): () => Promise<ClusterReport> {
+  const survey = shared(() => member.clock.now(), sharedMs, fullSurvey(member, network));
+  return async () => {
+    const report = await survey();
+    return member.auth.isEnabled ? redacted(report) : report;
+  };
+}
+
+/** Like `clusterSurvey`, but each call asks the members, and nothing is redacted. */
+export function fullSurvey(member: Member, network: Network): () => Promise<ClusterReport> {
   const ownView = trackMemberView(member);
   const probe = async (peer: ClusterMember): Promise<Probe> =>
     peer.id === member.memberId ? { kind: "responded", view: ownView() } : probePeer(network, peer);
   // All views are taken at the same time, so that their indexes can be compared.
-  const probeAll = shared(
-    () => member.clock.now(),
-    sharedMs,
-    () =>
-      Promise.all(
-        member.membership.members().map(async (peer) => {
-          const { id, name, peerUrls, clientUrls, isLearner } = peer;
-          return { id: String(id), name, peerUrls, clientUrls, isLearner, probe: await probe(peer) };
-        }),
-      ),
-  );
+  const probeAll = () =>
+    Promise.all(
+      member.membership.members().map(async (peer) => {
+        const { id, name, peerUrls, clientUrls, isLearner } = peer;
+        return { id: String(id), name, peerUrls, clientUrls, isLearner, probe: await probe(peer) };
+      }),
+    );
   return async () => {
     const ids = { clusterId: String(member.clusterId), servedBy: String(member.memberId) };
-    const report = { ...ids, isProxied: false, isRedacted: false, members: await probeAll() };
-    return member.auth.isEnabled ? redacted(report) : report;
+    return { ...ids, isProxied: false, isRedacted: false, members: await probeAll() };
   };
 }
 
@@ -65,6 +74,10 @@ export async function probePeer(network: Pick<Network, "post">, { id, name, peer
     if (status === 503 && waitsToJoin({ code: headers[absenceHeader], error: text })) {
       throw new AbsenceError("waiting-to-join", waitingToJoin);
     }
+    // A proxy in front of a dead member responds with this status too, but in other words.
+    if (status === 503 && (headers[absenceHeader] === "identity-in-doubt" || text.startsWith(stillStarting))) {
+      throw new StartingError(`HTTP status ${status}`);
+    }
     if (status !== 200) throw new Error(`HTTP status ${status}`);
     const view = JSON.parse(text) as MemberView;
     if (view.id !== String(id)) throw new AbsenceError("peer-url-taken", peerUrlTaken);
@@ -73,7 +86,10 @@ export async function probePeer(network: Pick<Network, "post">, { id, name, peer
   try {
     return await Promise.any(peerUrls.map(probeUrl));
   } catch (error) {
-    const [first] = (error as AggregateError).errors as unknown[];
+    const errors = (error as AggregateError).errors as unknown[];
+    const starting = errors.find((each) => each instanceof StartingError);
+    if (starting !== undefined) return { kind: "failed", error: starting.message, hasFiles: true };
+    const [first] = errors;
     if (first instanceof AbsenceError) return { kind: "failed", error: first.message, code: first.code };
     return { kind: "failed", error: first instanceof Error ? first.message : String(first) };
   }

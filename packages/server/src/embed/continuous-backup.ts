@@ -1,7 +1,9 @@
 /** Connects `--backup-url` to a member. The backup package is loaded only when the flag is set. */
 
-import type { ContinuousOptions } from "@etcd-ts/backup";
+import type { RecoveryFacts } from "@etcd-ts/api/internal";
+import type { ContinuousOptions, Repository } from "@etcd-ts/backup";
 import { forgetForcedStart, noteBackup, readProvenance } from "../bootstrap/restored-history.js";
+import { probeTimeoutMs } from "../cluster-report/report.js";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
@@ -15,6 +17,8 @@ export interface MemberBackup {
   /** The member holds the lock of its data directory. */
   start(member: Member): Promise<void>;
   stop(): Promise<void>;
+  /** What the store shows of the cluster. It rejects if the store does not respond in time. */
+  lastLife(member: Member): Promise<RecoveryFacts["backups"]>;
 }
 
 /** Checks the URL and the recipients, but does not contact the store: one that is absent must not prevent a start. */
@@ -82,11 +86,28 @@ export async function openContinuousBackup(
       releases = [backupUrl, config.restoreFrom ?? ""].flatMap((url) => directoryAt(url) ?? []).map(isolateDirectory);
       shipper.start();
     },
+    lastLife: (member) => readLastLife(repository, member),
     stop: () => {
       isStopped = true;
       return shipper?.stop().finally(release) ?? repository.close();
     },
   };
+}
+
+async function readLastLife(repository: Repository, member: Member): Promise<RecoveryFacts["backups"]> {
+  const { lastLifeOf } = await import("@etcd-ts/backup/internal");
+  const { clock, clusterId } = member;
+  const limit = new AbortController();
+  return new Promise((resolve, reject) => {
+    // A call to a mount that hangs ignores the signal.
+    const timer = clock.setTimer(probeTimeoutMs, () => {
+      limit.abort();
+      reject(new Error(`no response within ${probeTimeoutMs} ms`));
+    });
+    void lastLifeOf(repository, { clusterId, nowMs: clock.wallTime() }, limit.signal)
+      .then(resolve, reject)
+      .finally(() => timer.cancel());
+  });
 }
 
 /** Three uploads can run at once: new changes, merged ones and a full backup. Changes fill one segment while another is shipped. */

@@ -1,6 +1,7 @@
 /** A member with its listeners, in this process: what `etcd` runs and what a program embeds (`embedded.ts`). */
 
 import { flushResponses, StatusCode, type TlsSource } from "@etcd-ts/grpc";
+import type { MemberUrl } from "@etcd-ts/store";
 import { CrashCounter } from "../bootstrap/crash-counter.js";
 import { withDiscoveredCluster } from "../bootstrap/discovery-srv.js";
 import { markAsOurs } from "../bootstrap/go-directory.js";
@@ -30,12 +31,14 @@ import { loadJournal, saveJournal } from "../storage/saved-journal.js";
 import { supervisedClock } from "../supervised-clock.js";
 import { type AssembledMember, requestTimeoutMs } from "./assembly.js";
 import { backgroundTasks, fullIntervalMs } from "./background-tasks.js";
-import { type ClientAccess, ClientPorts } from "./client-ports.js";
+import type { ClientAccess } from "./client-ports.js";
+import { ClientSide } from "./client-side.js";
 import { openContinuousBackup } from "./continuous-backup.js";
 import { completeConfig, completeEnv, type GivenConfig, type GivenEnv } from "./deprecated.js";
 import { type EntryOptions, enterCluster } from "./enter-cluster.js";
 import { enableAuthentication, readRootPassword } from "./initial-root.js";
 import { MemberEnd } from "./member-end.js";
+import { type Opening, Reopener } from "./reopener.js";
 import { serveWaitingProbes } from "./waiting-probes.js";
 
 /** A member that runs in this process. */
@@ -69,7 +72,8 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
   const release = once(async () => fileThreads.release());
   try {
     const [, etcd] = await Promise.all([fileThreads.retain(), runWithLogs(given, options)]);
-    return { ...etcd, close: once(() => etcd.close().finally(release)) };
+    const { close } = etcd;
+    return Object.assign(etcd, { close: once(() => close().finally(release)) });
   } catch (error) {
     await release();
     throw error;
@@ -78,33 +82,52 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
 
 /** Closes the logs that it has opened when the member is closed or fails to start. */
 async function runWithLogs(given: GivenConfig, options: StartOptions): Promise<Etcd> {
-  const config = completeConfig(given);
+  let config = completeConfig(given);
   const { log, memoryLimitBytes } = config;
   const env = options.env ?? createNodeEnv({ logLevel: log.level, log, memoryLimitBytes });
-  let surroundings: Surroundings | undefined;
-  const closeLogs = async (): Promise<void> => {
-    await Promise.all([surroundings?.access.auditLines?.close(), env === options.env || env.logger.close?.()]);
-  };
+  const closeLog = async (): Promise<unknown> => env === options.env || env.logger.close?.();
+  const platform = completeEnv(env);
+  const reopener = new Reopener({
+    clock: platform.clock,
+    closeMsMax: requestTimeoutMs(config),
+    open: async (opening) => {
+      const surroundings = await worldOf(config, env);
+      config = configToReopen(config, surroundings.access.ports);
+      return runMember(surroundings, options, opening);
+    },
+    failed: (error) => new MemberEnd(platform, { onFailure: options.onFailure, close: async () => {} }).failed(error),
+  });
   try {
-    surroundings = await worldOf(config, env);
-    const etcd = await runMember(surroundings, options);
-    return { ...etcd, close: once(() => etcd.close().finally(closeLogs)) };
+    await reopener.start();
   } catch (error) {
-    await closeLogs();
+    await closeLog();
     throw error;
   }
+  return {
+    clientUrls: reopener.current.clientUrls,
+    get member() {
+      return reopener.current.member;
+    },
+    close: once(() => reopener.close().finally(closeLog)),
+  };
 }
 
-async function runMember({ world, config, access, rootPassword }: Surroundings, options: StartOptions): Promise<Etcd> {
-  let close = (): Promise<void> => access.ports.close();
-  const end = new MemberEnd(world, { onFailure: options.onFailure, walDir: config.walDir, close: () => close() });
+async function runMember(
+  surroundings: Surroundings,
+  options: StartOptions,
+  opening: Opening,
+): Promise<Omit<Etcd, "close">> {
+  const { world, config, access } = surroundings;
+  let closeParts = (): Promise<void> => access.ports.close();
+  const close = once(() => closeParts().finally(() => access.auditLines?.close()));
+  const end = new MemberEnd(world, { onFailure: options.onFailure, walDir: config.walDir, close });
   const failed = (error: Error): void => end.failed(error);
   const env = { ...world, clock: supervisedClock(world.clock, failed) };
   if (!options.hasLoggedStart) env.logger.log("info", "starting an etcd server", startFields(config));
   const crashes = new CrashCounter(env, probeLmdb);
   const closeProbes = config.join && serveWaitingProbes(access.ports, env.logger);
   try {
-    const continuousBackup = await openContinuousBackup(env, config, fullIntervalMs);
+    const backup = await openContinuousBackup(env, config, fullIntervalMs);
     const assembled = await enterCluster(env, config, {
       ...entryOptions(env, config, crashes),
       failed,
@@ -112,15 +135,15 @@ async function runMember({ world, config, access, rootPassword }: Surroundings, 
     });
     const { member, autoMembership } = assembled;
     end.quarantine = member.quarantine;
-    close = once(async () => {
+    closeParts = async () => {
       await member.stop().finally(() => autoMembership?.close());
       await access.ports.close();
       await crashes.ended().finally(() => assembled.lock.release());
-    });
+    };
     options.onOpened?.(assembled);
-    const clients = new ClientPorts(env, config, member, access);
+    const clients = new ClientSide(env, config, member, { access, backup, reopen: opening.reopen });
     const tasks = backgroundTasks(env, config, member);
-    close = once(async () => {
+    closeParts = async () => {
       end.expect();
       env.logger.log("info", "closing etcd server", nameFields(config));
       autoMembership?.stop();
@@ -128,8 +151,8 @@ async function runMember({ world, config, access, rootPassword }: Surroundings, 
       await member.resignToStop();
       await tasks.stop();
       await stopChecks(assembled);
-      await clients.close(requestTimeoutMs(config));
-      await continuousBackup?.stop(); // After the last write of a client.
+      await clients.close();
+      await backup?.stop(); // After the last write of a client.
       await member.stop();
       if (!config.memory) await saveJournal(env, config.dataDir, member);
       await Promise.all([autoMembership?.close(), closeProbes?.()]);
@@ -137,33 +160,60 @@ async function runMember({ world, config, access, rootPassword }: Surroundings, 
       await crashes.ended();
       await assembled.lock.release();
       env.logger.log("info", "closed etcd server", nameFields(config));
-    });
-    await loadJournal(env, config.dataDir, member);
-    await defragmentAtStart(member, config);
-    await takePart(assembled, config);
+    };
+    await takePart(env, assembled, config);
     end.throwIfEnded();
+    opening.running(close);
     autoMembership?.start();
-    clients.serveMetrics();
+    clients.start();
     await closeProbes?.();
-    // Clients wait: a member without its database knows neither keys nor users.
-    await assembled.repairer.whenWhole();
-    assembled.versions.start();
-    await publishAttributes(member, { name: config.name, clientUrls: clients.advertisedUrls }, () => end.hasEnded);
-    await migrateFormat(member);
-    if (rootPassword !== undefined) await enableAuthentication(member, config, rootPassword, () => end.hasEnded);
-    if (!config.memory) await markAsOurs(env.disk, config.dataDir);
-    end.throwIfEnded();
+    await becomeReady({ ...surroundings, world: env }, assembled, { end, clientUrls: clients.advertisedUrls });
     clients.serve();
     crashes.serving();
     tasks.start();
-    await continuousBackup?.start(member);
+    await backup?.start(member);
     // Nothing may be awaited after this line: until the caller has `close`, a signal skips the clean stop.
     env.logger.log("info", "ready to serve client requests");
-    return { clientUrls: clients.advertisedUrls, member, close };
+    return { clientUrls: clients.advertisedUrls, member };
   } catch (error) {
     await Promise.all([closeProbes?.(), close()]).then(() => crashes.ended());
     throw error;
   }
+}
+
+/** The steps before clients are served that need the member's data or a quorum. */
+async function becomeReady(
+  { world, config, rootPassword }: Surroundings,
+  { member, repairer, versions }: AssembledMember,
+  { end, clientUrls }: { readonly end: MemberEnd; readonly clientUrls: readonly string[] },
+): Promise<void> {
+  // Clients wait: a member without its database knows neither keys nor users.
+  await repairer.whenWhole();
+  versions.start();
+  await publishAttributes(member, { name: config.name, clientUrls }, () => end.hasEnded);
+  end.throwIfEnded();
+  await migrateFormat(member);
+  if (rootPassword !== undefined) await enableAuthentication(member, config, rootPassword, () => end.hasEnded);
+  if (!config.memory) await markAsOurs(world.disk, config.dataDir);
+  end.throwIfEnded();
+}
+
+/** Clients must find the member at the ports that the system has chosen. A flag that is meant for one start has acted. */
+function configToReopen(config: MemberConfig, { clients }: MemberPorts): MemberConfig {
+  const bound = (urls: readonly MemberUrl[], { isHttp }: { readonly isHttp: boolean }): readonly MemberUrl[] => {
+    const chosen = clients.filter(({ only, isChosen }) => isChosen && (only === "http") === isHttp);
+    const numbers = chosen.map(({ address }) => address.slice(address.lastIndexOf(":") + 1));
+    return urls.map((url) => {
+      const port = url.port === "0" ? numbers.shift() : undefined;
+      return port === undefined ? url : { ...url, port, text: url.text.replace(/:0$/, `:${port}`) };
+    });
+  };
+  return {
+    ...{ ...config, forceNewCluster: false, unsafeRejoin: false },
+    listenClientUrls: bound(config.listenClientUrls, { isHttp: false }),
+    advertiseClientUrls: bound(config.advertiseClientUrls, { isHttp: false }),
+    listenClientHttpUrls: bound(config.listenClientHttpUrls, { isHttp: true }),
+  };
 }
 
 /** A removal, the start that it cuts short and a signal may each close the member, and must not write its files at once. */
@@ -266,8 +316,10 @@ async function defragmentAtStart(member: Member, { bootstrapDefragThresholdBytes
 }
 
 /** Compares the data with the others' and joins them; from then on the member votes, applies and watches over itself. */
-async function takePart(assembled: AssembledMember, config: MemberConfig): Promise<void> {
+async function takePart(env: Env, assembled: AssembledMember, config: MemberConfig): Promise<void> {
   const { member, corruption, repairer } = assembled;
+  await loadJournal(env, config.dataDir, member);
+  await defragmentAtStart(member, config);
   // A migration gives the rows new checksums, whatever they hold.
   const compares = config.featureGates.InitialCorruptCheck || member.database.format === 1;
   const inconsistency = compares ? await corruption.checkInitially() : undefined;

@@ -54,20 +54,23 @@ export async function startEtcd(options: EmbedOptions, startOptions: StartOption
   }
   const { config, etcd } = await startOnFreePorts(portChoices(options), startOptions);
   const client = connect(etcd.clientUrls);
-  const owner = trustedOwnClient(etcd.member, config);
   const close = async (): Promise<void> => {
     client.close();
-    owner.close();
     await etcd.close();
   };
   return {
-    ...etcd,
+    clientUrls: etcd.clientUrls,
+    // A recovery replaces it.
+    get member() {
+      return etcd.member;
+    },
     endpoints: etcd.clientUrls,
     client,
     close,
     [Symbol.asyncDispose]: close,
     reset: async () => {
-      await deleteAll(owner);
+      const owner = trustedOwnClient(etcd.member, config);
+      await deleteAll(owner).finally(() => owner.close());
       etcd.member.retries.forgetChosenKeys();
     },
   };

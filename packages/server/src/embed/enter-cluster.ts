@@ -1,6 +1,7 @@
 /** Assembles a member as its flags say: with `--join` once it has a place in a cluster, otherwise at once. */
 
 import { AutoMembership } from "../auto-membership/auto-membership.js";
+import { isFromDemotedLeader } from "../bootstrap/demoted-leader.js";
 import { checkOrphanedLog, findOrphanedLog } from "../bootstrap/orphaned-log.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
@@ -47,7 +48,14 @@ async function enterWithoutJoin(env: Env, config: MemberConfig, options: EntryOp
       await checkOrphanedLog(env, config, orphan, () => peers.urls(options.listenUrls, config.electionMs));
     }
     await options.restore(config);
-    return await assembleMember(peers === undefined ? env : { ...env, network: peers.port.network }, config, options);
+    const ownEnv = peers === undefined ? env : { ...env, network: peers.port.network };
+    const assembled = await assembleMember(ownEnv, config, options);
+    // With `--join`, the watch over the member's identity does this.
+    assembled.peers.ignore(
+      (message) => isFromDemotedLeader(assembled.member, message),
+      () => {},
+    );
+    return assembled;
   } catch (error) {
     await peers?.port.close();
     throw error;

@@ -38,13 +38,14 @@ export class MemberEnd {
   /** Nothing that happens from now on is a failure any more. */
   expect(): void {
     this.#hasEnded = true;
+    this.#cause ??= new Error("the member was closed");
   }
 
   get hasEnded(): boolean {
     return this.#hasEnded;
   }
 
-  /** Ends a start that a failure or a removal has overtaken, before it opens ports that are being closed. */
+  /** Ends a start that a failure, a removal or a close has overtaken, before it opens ports that are being closed. */
   throwIfEnded(): void {
     if (this.#cause !== undefined) throw this.#cause;
   }

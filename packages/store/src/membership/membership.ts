@@ -13,6 +13,7 @@
  */
 
 import { assert, encodeUtf8, limits, type Reason } from "@etcd-ts/api";
+import type { RecoveryRecord } from "@etcd-ts/api/internal";
 import type { Backend } from "../backend.js";
 import { type ConfChange, ConfChangeType, readContext } from "./conf-change.js";
 import { type ConfState, confStateOf } from "./conf-state.js";
@@ -40,6 +41,7 @@ export interface MembershipOptions {
 
 const clusterVersionKey = encodeUtf8("clusterVersion");
 const downgradeKey = encodeUtf8("downgrade");
+const recoveryKey = encodeUtf8("recovery");
 const noDowngrade: Downgrade = { enabled: false, targetVersion: "" };
 
 export class Membership {
@@ -49,6 +51,7 @@ export class Membership {
   readonly #removed = new Set<bigint>();
   #clusterVersion: string | undefined;
   #downgrade: Downgrade = noDowngrade;
+  #lastRecovery: RecoveryRecord | undefined;
 
   constructor(backend: Backend, options?: MembershipOptions) {
     this.#backend = backend;
@@ -73,6 +76,8 @@ export class Membership {
     this.#clusterVersion = version === undefined ? undefined : rowText(version);
     const downgrade = backend.get("cluster", downgradeKey);
     this.#downgrade = downgrade === undefined ? noDowngrade : parseDowngrade(rowText(downgrade));
+    const recovery = backend.get("cluster", recoveryKey);
+    this.#lastRecovery = recovery === undefined ? undefined : (JSON.parse(rowText(recovery)) as RecoveryRecord);
   }
 
   /** All members, ascending by id. */
@@ -128,10 +133,7 @@ export class Membership {
     assert(this.refusal(change) === undefined, "an applied change was validated");
     const id = change.nodeId;
     if (change.type === ConfChangeType.removeNode) {
-      this.#members.delete(id);
-      this.#removed.add(id);
-      this.#backend.delete("members", memberKey(id));
-      this.#backend.put("members_removed", memberKey(id), encodeUtf8("removed"));
+      this.#remove(id);
       return { kind: "memberRemoved", id };
     }
     const context = readContext(change);
@@ -153,6 +155,36 @@ export class Membership {
     if (member === undefined) return false;
     this.#store({ ...member, name: attributes.name, clientUrls: [...attributes.clientUrls] });
     return true;
+  }
+
+  /** @internal Makes `members` the whole table, and records the recovery of a lost quorum that does so. */
+  recover(members: readonly Member[], facts: Omit<RecoveryRecord, "demoted" | "removed">): void {
+    // A voter that an earlier recovery has demoted still counts as one.
+    const voterIds = [...this.voters().map(({ id }) => id), ...this.demotedIds()];
+    const removed = this.members().filter(({ id }) => !members.some((kept) => kept.id === id));
+    for (const { id } of removed) this.#remove(id);
+    for (const member of members) this.#store(member);
+    this.#lastRecovery = {
+      ...facts,
+      demoted: members.filter(({ id, isLearner }) => isLearner && voterIds.includes(id)).map(({ id }) => String(id)),
+      removed: removed.map(({ id, name, peerUrls }) => ({
+        id: String(id),
+        name,
+        peerUrls,
+        isLearner: !voterIds.includes(id),
+      })),
+    };
+    this.#backend.put("cluster", recoveryKey, encodeUtf8(JSON.stringify(this.#lastRecovery)));
+  }
+
+  /** @internal */
+  get lastRecovery(): RecoveryRecord | undefined {
+    return this.#lastRecovery;
+  }
+
+  /** @internal The learners that were voters before the last recovery. Nothing else makes a learner of a voter. */
+  demotedIds(): readonly bigint[] {
+    return (this.#lastRecovery?.demoted ?? []).map(BigInt).filter((id) => this.#members.get(id)?.isLearner === true);
   }
 
   /** Ids of members that were removed, ascending. */
@@ -215,6 +247,13 @@ export class Membership {
 
   #learnerCount(): number {
     return this.#members.size - this.voters().length;
+  }
+
+  #remove(id: bigint): void {
+    this.#members.delete(id);
+    this.#removed.add(id);
+    this.#backend.delete("members", memberKey(id));
+    this.#backend.put("members_removed", memberKey(id), encodeUtf8("removed"));
   }
 
   #store(member: Member): Member {

@@ -202,11 +202,12 @@ export class Checkpointer {
   }
 
   #isAppendDue({ log }: Current): boolean {
-    if (log.publishedBytes === 0) return false;
     const { mvcc } = this.#ports;
+    // A recovery raises and compacts the revision without a change of any key.
+    if (log.fromRevision !== undefined && mvcc.compactRevision() > log.fromRevision) return true;
+    if (log.publishedBytes === 0) return false;
     const { appendMs, appendBytes, appendValueBytes } = this.#limits;
     return (
-      mvcc.compactRevision() > (log.fromRevision ?? 0) ||
       log.publishedBytes >= appendBytes ||
       mvcc.counts.putBytes - this.#appendedPutBytes >= appendValueBytes ||
       this.#options.env.clock.now() - this.#appendedAt >= appendMs

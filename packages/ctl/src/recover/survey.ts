@@ -1,0 +1,109 @@
+/** Finds the member that would be the source, gets its survey, and adds what can be seen from here. It changes nothing. */
+
+import {
+  type ClusterReport,
+  chooseSource,
+  labelOf,
+  type MemberView,
+  type RecoveryResponse,
+  type RecoverySurvey,
+  type ReportedMember,
+} from "@etcd-ts/api/internal";
+import { ExitCode, ExitError } from "@etcd-ts/cli";
+import type { Connected } from "../context.js";
+import { httpUrlOf, probeHttp } from "../doctor/endpoint-probe.js";
+import { callRoute } from "./route.js";
+
+export interface Surveyed {
+  /** The survey is from the member at this endpoint. That is the source, if there is one. */
+  readonly endpoint: string;
+  readonly survey: RecoverySurvey;
+}
+
+/** Clusters have up to nine members, with one or two URLs each. */
+const advertisedUrlsMax = 64;
+
+export async function surveyForRecovery(connected: Connected): Promise<Surveyed> {
+  const { endpoints } = connected;
+  const abandon = new AbortController();
+  const arrived: Surveyed[] = [];
+  try {
+    const first = await firstSurvey(endpoints, connected, { arrived, signal: abandon.signal });
+    // The survivors may reach fewer members than this machine does, and they get no view from Go etcd.
+    const unseen = first.survey.report.members.filter(({ probe }) => probe.view === undefined);
+    const advertised = unseen.flatMap(({ clientUrls }) => clientUrls).slice(0, advertisedUrlsMax);
+    const [given, others] = await Promise.all([viewsAt(endpoints, connected), viewsAt(advertised, connected)]);
+    const { endpoint, survey } = await atSource(arrived, connected);
+    const report = withViews(survey.report, [...given, ...arrived.flatMap((each) => ownView(each) ?? [])], others);
+    return { endpoint, survey: { ...survey, report } };
+  } finally {
+    abandon.abort();
+  }
+}
+
+/** Each survey is added to `arrived`, also after the first. */
+async function firstSurvey(
+  endpoints: readonly string[],
+  connected: Connected,
+  { arrived = [], signal }: { readonly arrived?: Surveyed[]; readonly signal?: AbortSignal },
+): Promise<Surveyed> {
+  const failures: { readonly endpoint: string; readonly response: RecoveryResponse }[] = [];
+  const surveys = endpoints.map(async (endpoint) => {
+    const response = await callRoute(endpoint, { action: "survey" }, connected, signal);
+    if (response.kind === "survey") return arrived[arrived.push({ endpoint, survey: response }) - 1] as Surveyed;
+    failures.push({ endpoint, response });
+    throw new Error("no survey");
+  });
+  return Promise.any(surveys).catch(() => {
+    const lines = failures.map(
+      ({ endpoint, response }) => `\n  ${endpoint}: ${"reason" in response && response.reason}`,
+    );
+    throw new ExitError(ExitCode.error, `no survivor has given its view of the cluster:${lines.sort().join("")}`);
+  });
+}
+
+async function atSource(arrived: readonly Surveyed[], connected: Connected): Promise<Surveyed> {
+  const logOf = (each: Surveyed) => ownView(each)?.log ?? { lastTerm: 0, lastIndex: 0 };
+  const best = arrived.reduce((one, other) =>
+    (logOf(other).lastTerm - logOf(one).lastTerm || logOf(other).lastIndex - logOf(one).lastIndex) > 0 ? other : one,
+  );
+  const source = chooseSource(best.survey.report);
+  // With a leader any member will do, since only promotions are left.
+  if (source === undefined || ownView(best)?.leader !== "0") return best;
+  const isSource = ({ survey }: Surveyed): boolean => survey.report.servedBy === source.id;
+  const known = arrived.find(isSource);
+  if (known !== undefined) return known;
+  // The password must not travel in the clear if the operator has chosen TLS.
+  const isSecure = (endpoint: string): boolean => httpUrlOf(endpoint, connected)?.protocol === "https:";
+  const urls = source.clientUrls.filter((url) => isSecure(url) || !isSecure(best.endpoint));
+  const found = await Promise.all(urls.map((url) => firstSurvey([url], connected, {}).catch(() => undefined)));
+  const reached = found.find((each) => each !== undefined && isSource(each));
+  if (reached !== undefined) return reached;
+  const tried = `${labelOf(source)} has the best log, but does not respond at ${urls.join(", ") || "a known URL"}`;
+  throw new ExitError(ExitCode.error, `${tried}; add its client URL to --endpoints`);
+}
+
+function ownView({ survey: { report } }: Surveyed): MemberView | undefined {
+  return report.members.find(({ id }) => id === report.servedBy)?.probe.view;
+}
+
+async function viewsAt(endpoints: readonly string[], connected: Connected): Promise<readonly MemberView[]> {
+  const probes = await Promise.all(endpoints.map((each) => probeHttp(each, connected).catch(() => undefined)));
+  return probes.flatMap((probe) => probe?.view ?? []);
+}
+
+/** An advertised URL such as `localhost` may lead to an unrelated member from here, so only `given` can show an outsider. */
+function withViews(report: ClusterReport, given: readonly MemberView[], others: readonly MemberView[]): ClusterReport {
+  const members = report.members.map((member): ReportedMember => {
+    const view = member.probe.view ?? [...given, ...others].find(({ id }) => id === member.id);
+    return view === undefined ? member : { ...member, probe: { kind: "responded", view } };
+  });
+  const outside = new Map(given.filter(({ id }) => !members.some((each) => each.id === id)).map((v) => [v.id, v]));
+  const outsiders = [...outside.values()].map(
+    (view): ReportedMember => ({
+      ...{ id: view.id, name: "", peerUrls: [], clientUrls: [], isLearner: false },
+      probe: { kind: "responded", view },
+    }),
+  );
+  return { ...report, members, outsiders };
+}

@@ -1,0 +1,108 @@
+/** What `etcdctl recover` prints: the plan, and at the end what was kept and what is left to do. */
+
+import {
+  formatId,
+  hasAutoMembership,
+  labelOf,
+  lostFlag,
+  type RecoveryPlan,
+  type RecoverySurvey,
+  type RemovedMember,
+  type ReportedMember,
+  shellWord,
+} from "@etcd-ts/api/internal";
+
+export function planText(plan: RecoveryPlan, survey: RecoverySurvey): string {
+  const { source, lost, kept, dropped } = plan;
+  const members = [
+    line(source, "is the source, and leads"),
+    ...kept.map((each) =>
+      line(each, each.isLearner ? "stays a learner" : "stays, and votes once it has the source's data"),
+    ),
+    ...dropped.map((each) => line(each, "is removed, because its release does not start beyond --max-learners")),
+    ...lost.map((each) => line(each, "is lost, and is removed")),
+  ];
+  const { revision = 0, appliedIndex = 0, log } = source.probe.view ?? {};
+  const pending = (log?.lastIndex ?? 0) - appliedIndex;
+  const more = pending > 0 ? `, and the entries in its log that it has not applied yet (${pending})` : "";
+  const effects = [
+    `The cluster keeps every write that ${labelOf(source)} has: revision ${revision}${more}. Later writes are lost.`,
+    "The revision jumps ahead and all history is compacted, so clients that watch have to read again.",
+    ...warningsOf(plan, survey, revision + pending).map((warning) => `Warning: ${warning}`),
+  ];
+  const doubt =
+    "Nothing proves that the silent members are dead. If they still run and are only cut off from here, a recovery\n" +
+    "makes a second cluster, and both take writes. Make sure that they are stopped for good.";
+  return `Plan:\n${members.join("\n")}\n\n${effects.join("\n")}\n\n${doubt}\n`;
+}
+
+function line({ id, name, isLearner }: ReportedMember, fate: string): string {
+  return `  ${name === "" ? "" : `${name} `}(${isLearner ? "learner" : "voter"} ${formatId(id)}) ${fate}.`;
+}
+
+function warningsOf(plan: RecoveryPlan, survey: RecoverySurvey, keptRevisionMax: number): readonly string[] {
+  const { leaseCount, backups, backupError } = survey;
+  const { log, isDisputed } = plan.source.probe.view ?? {};
+  const warnings = plan.mayHoldMore.map((member) => {
+    const { isQuarantined, committedIndex = 0 } = member.probe.view ?? {};
+    const why =
+      isQuarantined === true
+        ? "it is quarantined"
+        : member.probe.view?.log
+          ? "it is not intact"
+          : "it is Go etcd or an earlier release";
+    const holds = committedIndex > (log?.lastIndex ?? 0) ? "holds" : "may hold";
+    return `${labelOf(member)} ${holds} writes that the source lacks, but cannot be the source, because ${why}. To keep them, copy its data directory first.`;
+  });
+  if (isDisputed === true) warnings.push('The data of the source are disputed. Run "etcdctl doctor" first.');
+  if (leaseCount > 0) {
+    const effect = "A client whose lease lasts does not notice that one of its keys or locks was lost.";
+    warnings.push(`The leases (${leaseCount}) get their whole time again. ${effect}`);
+  }
+  if (backups !== undefined && backups.revision > keptRevisionMax) {
+    warnings.push(`The backups reach revision ${backups.revision}. You can restore later keys from them afterwards.`);
+  }
+  if (backupError !== undefined)
+    warnings.push(`The backup store was not checked for a living majority: ${backupError}`);
+  return warnings;
+}
+
+export function applyAdvice({ lost }: RecoveryPlan, { report }: RecoverySurvey): string {
+  return `\nNothing was changed. To carry the plan out, add: ${lostFlag(report, lost)} --apply\n`;
+}
+
+export function resultText({ report, last }: RecoverySurvey): string {
+  if (last === undefined) return "";
+  const source = report.members.find(({ id }) => id === last.source);
+  const lines = [
+    `The cluster is recovered. It has kept all writes up to revision ${last.keptRevision}, and has gone on at revision ${last.revision}.`,
+    `Its members are: ${report.members.map(labelOf).sort().join(", ")}.`,
+  ];
+  if (source?.probe.view?.alarms.length)
+    lines.push('An alarm is still raised. Run "etcdctl doctor" to see what to do.');
+  const missing = last.removed.filter(({ peerUrls }) => !report.members.some((each) => sharesUrl(each, peerUrls)));
+  const rejoining = hasAutoMembership(report) ? missing.filter(({ isLearner }) => !isLearner) : [];
+  const manual = missing.filter((each) => !rejoining.includes(each));
+  if (rejoining.length > 0) {
+    lines.push(
+      `\nTo replace ${rejoining.map(labelOf).sort().join(", ")}, start members with --join. They join by themselves.`,
+    );
+  }
+  if (manual.length > 0) {
+    lines.push(
+      "\nAdd the missing members one at a time. Start each with an empty data directory and --wal-dir, and the settings",
+      'that its command prints. Then make each former voter a voter with "etcdctl member promote ID".',
+      ...manual.map(addCommand).sort(),
+    );
+  }
+  return `\n${lines.join("\n")}\n`;
+}
+
+function addCommand({ name, peerUrls, isLearner }: RemovedMember): string {
+  const command = `  etcdctl member add ${shellWord(name || "NAME")} --learner --peer-urls=${shellWord(peerUrls.join(","))}`;
+  return isLearner ? `${command}  # stays a learner` : command;
+}
+
+function sharesUrl({ peerUrls }: ReportedMember, urls: readonly string[]): boolean {
+  return peerUrls.some((url) => urls.includes(url));
+}
