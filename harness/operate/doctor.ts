@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
 import { Authority } from "../certificates/authority.js";
@@ -111,8 +111,13 @@ class Subject {
     await use(client).finally(() => client.close());
   }
 
-  /** Runs the two commands that found a new cluster, and `use` while its member runs. */
-  async recover([copy = "", start = ""]: readonly string[], use: () => Promise<void>): Promise<void> {
+  /** Runs the two commands that recover the cluster from its first member, and `use` while that runs. */
+  async recover(commands: readonly string[], use: () => Promise<void>): Promise<void> {
+    const [copy = "", start = ""] = commands;
+    if (!start.includes("--force-new-cluster")) {
+      for (const command of commands) assert.equal((await this.shell(command, "secret\n")).code, 0, command);
+      return use();
+    }
     await this.first.stop();
     await this.succeed(copy);
     assert(existsSync(`${this.first.dataDirectory}.backup/member`));
@@ -137,7 +142,8 @@ export async function lostQuorum(kind: DoctorKind): Promise<void> {
   await Promise.all(subject.members.slice(1).map((member) => member.stop("SIGKILL")));
   const report = await subject.expect(["critical quorum", "warning members"]);
   assert.match(messageOf(report, "quorum"), /^1 of 3 voting members is reachable/);
-  assert.match(report.checks[0]?.steps[1]?.text ?? "", /from m1, .* loses every write after index \d+ \(revision 2\)/);
+  const loss = kind === "go" ? /from m1, .* loses every write after index \d+ \(revision 2\)/ : /loses every write/;
+  assert.match(report.checks[0]?.steps[1]?.text ?? "", loss);
   await subject.recover(report.commands.slice(-2), async () => {
     assert.equal((await subject.expect([])).members.length, 1);
     await subject.withClient(async ({ kv }) => assert.equal((await kv.get("greeting")).count, 1));
@@ -155,10 +161,6 @@ export async function replicaAhead({ isAuthEnabled }: { readonly isAuthEnabled: 
     const flags = { replica: "true", "initial-cluster": cluster, "initial-cluster-state": "existing" };
     assert(await subject.boot(replica, flags).ready(), replica.log);
   };
-  const moveAside = async (member: Program): Promise<void> => {
-    await member.stop();
-    for (const path of [member.dataDirectory, logOf(member)]) renameSync(path, `${path}.old`);
-  };
   const add = `${at(voter)} member add r1 --learner --peer-urls=${replica.peerUrl}`;
   await addReplica(add);
   if (isAuthEnabled) {
@@ -171,22 +173,14 @@ export async function replicaAhead({ isAuthEnabled }: { readonly isAuthEnabled: 
   await Promise.all(subject.members.slice(1).map((member) => member.stop("SIGKILL")));
   subject.boot(voter);
   const endpoints = `--endpoints=${replica.clientUrl}`;
-  const [save = "", restore = ""] = await until("the voter in doctor's report", patienceMs, async () => {
+  const commands = await until("the voter in doctor's report", patienceMs, async () => {
     const report = await subject.expect(["critical quorum", "warning members"], endpoints);
     return messageOf(report, "quorum").startsWith("1 of 3") ? report.commands.slice(-2) : undefined;
   });
-  if (isAuthEnabled) await replica.stop();
-  await subject.succeed(save);
-  await moveAside(voter);
-  const variables = `NAME=m1 DATA_DIR=${voter.dataDirectory} PEER_URLS=${voter.peerUrl} INITIAL_CLUSTER=m1=${voter.peerUrl}`;
-  await subject.succeed(`${variables} NEW_TOKEN=new; ${restore} --wal-dir=${logOf(voter)}`);
-  assert(await subject.boot(voter).ready(), voter.log);
-  // Without authentication the replica has kept running, so doctor has the command that adds it again.
-  const [again = ""] = isAuthEnabled ? [add] : (await subject.expect(["critical replicas"], endpoints)).commands;
-  await moveAside(replica);
-  await addReplica(again);
-  assert.equal(await subject.succeed(`${at(replica)} get key --print-value-only`), "5\n");
-  await subject.expect([], endpoints);
+  assert.match(await subject.succeed(commands[0] ?? ""), /r1 \(learner \w+\) is the source/);
+  assert.match(await subject.succeed(commands[1] ?? ""), /m1 is a voter again/);
+  assert(await voter.ready(), voter.log);
+  assert.equal(await subject.succeed(`${at(voter)} get key --print-value-only`), "5\n");
 }
 
 async function deadAndUnstartedMembers(kind: DoctorKind): Promise<void> {
@@ -288,13 +282,8 @@ async function restartedWithoutQuorum(kind: DoctorKind): Promise<void> {
     return;
   }
   const { commands } = await subject.expect(["critical quorum", "warning members"], atPeerPort);
-  const { first } = subject;
-  subject.variables = { DATA_DIR: first.dataDirectory };
-  const usual = `--listen-client-urls=${first.clientUrl} --advertise-client-urls=${first.clientUrl} --listen-peer-urls=${first.peerUrl}`;
-  await subject.recover(
-    [commands.at(-2) ?? "", `${commands.at(-1)} ${usual}`],
-    async () => void (await subject.expect([])),
-  );
+  subject.variables = { ENDPOINTS: subject.first.clientUrl };
+  await subject.recover(commands.slice(-2), async () => void (await subject.expect([])));
 }
 
 async function twoClusters(kind: DoctorKind): Promise<void> {

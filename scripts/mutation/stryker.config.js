@@ -17,6 +17,7 @@ const decisions = {
     "configured-member": [],
     "crash-counter": [],
     "database-facts": [],
+    "demoted-leader": [],
     "find-database": [],
     "force-new-cluster": [],
     "go-directory": [],
@@ -31,9 +32,13 @@ const decisions = {
     "other-databases": [],
     "outdated-import": ["find-database", "open-storage"],
     placeholder: [],
+    "recovery-jump": [],
+    "recovery-service": ["recovery-steps"],
+    "recovery-steps": [],
     "restore-from": [],
     "restore-state": ["placeholder"],
     "stopped-member": ["go-directory"],
+    "stored-plan": [],
   },
   "packages/server/src/storage": { "founding-term": [] },
   "packages/server/src/auto-membership": {
@@ -83,7 +88,7 @@ const decisions = {
     "stored-rows": ["mended-rows"],
     "table-rows": [],
   },
-  "packages/server/src/embed": { "member-end": [] },
+  "packages/server/src/embed": { "member-end": [], reopener: [] },
   "packages/server/src/consensus": {
     campaigns: [],
     "disk-stall": [],
@@ -109,7 +114,7 @@ const decisions = {
     succession: ["verdict"],
     verdict: [],
   },
-  "packages/api/src/diagnosis": { recovery: ["findings"] },
+  "packages/api/src/diagnosis": { recovery: ["findings"], "recovery-plan": [] },
 };
 
 const all = Object.entries(decisions).flatMap(([directory, files]) =>

@@ -163,14 +163,14 @@ const replace: Procedure = async (operator, { current }) => {
 
 const recover: Procedure = async (operator, { current }) => {
   await installThree(operator, current);
-  // A forced start keeps only the survivor's writes, and only the leader is sure to have all.
+  // A recovery keeps only the survivor's writes, and only the leader is sure to have all.
   const { name: survivor } = await operator.leader();
   const lost = (await operator.pods()).map(({ name }) => name).filter((name) => name !== survivor);
-  await operator.step(`lose two volumes, and force a new cluster from ${survivor}`, 3, async () => {
+  await operator.step(`lose two volumes, and recover from ${survivor}`, 3, async () => {
     await operator.run(`kubectl delete persistentvolumeclaim data-${lost.join(" data-")} --wait=false`);
     await operator.run(`kubectl delete pod ${lost.join(" ")} --grace-period=1`);
     await operator.run(`kubectl wait pod ${survivor} --for=condition=Ready=false --timeout=10m`);
-    const advice = new RegExp(`quorum: 1 of 3 voting members is reachable.*start a new cluster from ${survivor}`, "s");
+    const advice = /quorum: 1 of 3 voting members is reachable.* recover --lost=/s;
     const expectAdvice = (text: string): Promise<boolean> =>
       operator.waitFor("advice of doctor", async () => {
         const doctor = operator.commands(text).replace(/etcd-\d/g, survivor);
@@ -179,7 +179,7 @@ const recover: Procedure = async (operator, { current }) => {
     await expectAdvice("-- etcdctl doctor\n");
     await operator.run(`kubectl delete pod ${survivor}`);
     await expectAdvice("cd /etc/etcd/peer");
-    await operator.follow("force-new-cluster=true", { "etcd-1": survivor });
+    await operator.follow("etcdctl recover --lost", { "etcd-1": survivor, "etcd-0,etcd-2": lost.join() });
   });
   await operator.expectHealthy();
   await operator.step(`restart ${survivor}`, 3, () => operator.run(`kubectl delete pod ${survivor}`));

@@ -20,6 +20,7 @@ import {
   type MemberMetrics,
   memberServices,
   publishAttributes,
+  RecoveryService,
 } from "@etcd-ts/server/internal";
 import { Incarnation } from "./incarnation.js";
 import { founderNames, hostOf, joinFlags, mountJoinFiles } from "./join-setup.js";
@@ -39,6 +40,8 @@ export interface Running {
   readonly incarnation: Incarnation;
   member: Member | undefined;
   log: AssembledMember["log"] | undefined;
+  /** What serves `etcdctl recover`. It is set with `member`, except in runs with `--everything`. */
+  recovery?: RecoveryService;
   /** Set once clients are served. */
   connection: InProcessConnection | undefined;
 }
@@ -297,6 +300,7 @@ export class Cluster {
     await opened.connect([node.peerUrl]);
     if (!incarnation.alive) return;
     running.member = member;
+    running.recovery = new RecoveryService(env, config, member);
     member.start();
     corruption.start();
     repairer.start();

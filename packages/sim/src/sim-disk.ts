@@ -215,9 +215,9 @@ export class DiskContent {
 
 /**
  * What a crash can be aimed at: the moments about which crashes are the hardest to survive. A switch is a rename that is
- * not of a segment of the log: most are of the file that names the live database.
+ * not of a segment of the log: most are of the file that names the live database. An operation is any call of the disk.
  */
-export type StorageStep = "sync" | "rename" | "switch" | "commit";
+export type StorageStep = "sync" | "rename" | "switch" | "commit" | "operation";
 
 export interface SimDiskPorts {
   /** Whether a write on the event loop takes time. */
@@ -360,6 +360,7 @@ export class SimDisk implements Disk {
 
   /** One operation after the other, each taking its time. */
   operate<T>(operation: () => T): Promise<T> {
+    this.#ports.began("operation");
     return this.#incarnation.complete(this.#take(), operation);
   }
 

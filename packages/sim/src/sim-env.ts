@@ -28,7 +28,7 @@ export interface Machine {
   /** Milliseconds of its wall clock before or after the world's. */
   wallOffsetMs: number;
   /** Called once, when that step of its storage begins next. */
-  aim: { readonly step: StorageStep; readonly reached: () => void } | undefined;
+  aim: { readonly step: StorageStep | "any"; readonly reached: () => void } | undefined;
 }
 
 const digest: Digest = {
@@ -90,7 +90,7 @@ export function createSimEnv(options: SimEnvOptions): Env {
   const { world } = incarnation;
   const began = (step: StorageStep): void => {
     const { aim } = machine;
-    if (aim?.step !== step || !incarnation.alive) return;
+    if ((aim?.step !== step && aim?.step !== "any") || !incarnation.alive) return;
     machine.aim = undefined;
     aim.reached();
   };

@@ -43,11 +43,12 @@ export interface RecoveryRefusal {
 /** `named` has the names or hexadecimal ids of the lost members. Without it, all that give no sign of their data are lost. */
 export function planRecovery(facts: RecoveryFacts, named?: readonly string[]): RecoveryPlan | RecoveryRefusal {
   const { report } = facts;
-  const survivors = report.members.filter((member) => isUp(report, member));
+  const survivors = report.members.filter(({ probe }) => probe.kind === "responded");
   const lost = report.members.filter((member) => !survivors.includes(member));
   const source = chooseSource(report);
   const refusal =
     refuseQuorum(report, survivors) ??
+    refuseConnected(report, lost) ??
     refuseLost(report, lost, named) ??
     refuseHistories(report) ??
     (source && refuseTooSoon(facts));
@@ -118,6 +119,13 @@ function refuseQuorum({ members }: ClusterReport, survivors: readonly ReportedMe
   return refused("quorum", `${found}, so no recovery is needed; run "etcdctl doctor"`);
 }
 
+/** The connection to a machine that has vanished lasts for some seconds. */
+function refuseConnected(report: ClusterReport, lost: readonly ReportedMember[]): RecoveryRefusal | undefined {
+  const connected = lost.filter((member) => isUp(report, member));
+  if (connected.length === 0) return undefined;
+  return refused("too-soon", `these members do not respond, but a survivor is connected to them: ${labels(connected)}`);
+}
+
 function refuseLost(
   { members }: ClusterReport,
   lost: readonly ReportedMember[],
@@ -177,5 +185,5 @@ function refused(code: RecoveryRefusal["code"], reason: string): RecoveryRefusal
 }
 
 function labels(members: readonly ReportedMember[]): string {
-  return members.map(labelOf).join(", ");
+  return members.map(labelOf).sort().join(", ");
 }

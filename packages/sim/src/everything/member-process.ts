@@ -99,7 +99,7 @@ export class MemberProcess {
       };
       return { ...entered, connect };
     };
-    const port = { address: "127.0.0.1:2379", isPlain: true };
+    const port = { address: "127.0.0.1:2379", isPlain: true, port: { serve: () => {} } };
     const { modules, globals } = nodeHost(env);
     const load: Load = ports.loader({
       globals,
@@ -180,8 +180,10 @@ export class MemberProcess {
       this.#http = undefined;
       disconnect();
     };
-    type Server = Pick<GrpcServer, "close" | "closeGradually" | "dismissRefused" | "serve">;
+    type Server = Pick<GrpcServer, "acceptorOf" | "close" | "closeGradually" | "dismissRefused" | "serve">;
     const server = (options: GrpcServerOptions): Server => ({
+      // What a member serves before it has had a leader is not simulated.
+      acceptorOf: () => () => {},
       serve: () => {
         this.#http = options.http;
         connect(options);

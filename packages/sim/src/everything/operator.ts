@@ -174,10 +174,10 @@ export class Operator {
     const site = this.#site;
     const named = (nodes: readonly Node[], where: string): Node | undefined =>
       nodes.find(({ name, memberId }) => new RegExp(`\\b(${name}|${memberId?.toString(16)})\\b`).test(where));
-    const survivor = named(site.present, /start a new cluster from (\S+)/.exec(text)?.[1] ?? "");
-    if (survivor !== undefined) return () => this.#force(survivor);
-    const replica = named(site.replicas.nodes, /from a snapshot of (\S+)/.exec(text)?.[1] ?? "");
-    if (replica !== undefined) return () => recoverFromReplica(site, replica).then(() => "wait");
+    // These runs take the ways for earlier releases. `etcdctl recover` has scripted ones: testing/recovery-scenario.ts.
+    const survivor = commands.some((each) => / recover --lost=/.test(each)) ? this.#furthestSurvivor() : undefined;
+    if (survivor?.member?.isLearner === false) return () => this.#force(survivor);
+    if (survivor !== undefined) return () => recoverFromReplica(site, survivor).then(() => "wait");
     const restores =
       /restore a backup/i.test(text) || commands.some((each) => each.startsWith("etcdutl snapshot restore"));
     if (restores && site.situation.hasBackup) return () => this.restore(this.#random).then(() => "wait");
@@ -208,6 +208,14 @@ export class Operator {
       for (const command of changes) await site.tool().etcdctl(command.replaceAll("'", "").split(" ").slice(1));
       return undefined;
     };
+  }
+
+  /** The intact member with the highest commit index. Of equals a voter comes first. */
+  #furthestSurvivor(): Node | undefined {
+    const rank = ({ member }: Node): number => 2 * (member?.committedIndex ?? 0) + Number(member?.isLearner === false);
+    return [...this.#site.present, ...this.#site.replicas.nodes]
+      .filter(({ member }) => member !== undefined && !member.quarantine.isActive)
+      .sort((a, b) => rank(b) - rank(a))[0];
   }
 
   async #empty(nodes: readonly Node[]): Promise<"wait"> {

@@ -1,0 +1,107 @@
+import { expect, test } from "vitest";
+import { diagnosisWords, findingsIn, lostFlag, planRecovery, remedyFor, waitingToJoin } from "../internal.js";
+
+const all = ["1", "2", "3", "4", "5", "26", "27"];
+const down = (id, probe = {}) => ({
+  ...{ id, name: `m${id}`, peerUrls: [`http://p${id}`], clientUrls: [`http://c${id}`], isLearner: id > 5 },
+  probe: { kind: "failed", error: "", ...probe },
+});
+
+/** Members 26 and 27 are replicas. */
+function up(id, log = {}, more = {}) {
+  const raft = { term: 2, leader: "0", committedIndex: 9, appliedIndex: 9, revision: 5, connected: [], alarms: [] };
+  const own = { lastIndex: 10, lastTerm: 2, leaderlessTimeouts: 10, ...log };
+  return { ...down(id), probe: { kind: "responded", view: { id, memberIds: all, ...raft, log: own, ...more } } };
+}
+
+const go = (id) => ({ ...down(id), probe: { kind: "responded" } });
+const earlier = (id, more = {}) => up(id, {}, { log: undefined, ...more });
+
+function reportOf(...given) {
+  const absent = ["1", "2", "3", "4", "5"].filter((id) => !given.some((each) => each.id === id));
+  return { servedBy: "1", alarms: [], members: [...given, ...absent.map((id) => down(id))] };
+}
+
+const plan = (members, lost = undefined, more = {}) =>
+  planRecovery({ report: reportOf(...members), learnersMax: 1, ...more }, lost);
+const names = (members) => members.map(({ name }) => name);
+
+test.each([
+  ["a later term beats a longer log", [up("1", { lastIndex: 20 }), up("2", { lastTerm: 3 })], "m2"],
+  ["a longer log beats a voter", [up("1"), up("26", { lastIndex: 11 })], "m26"],
+  ["a voter beats a replica with the same log", [up("26"), up("3")], "m3"],
+  ["the order of the report does not matter", [up("2"), up("1")], "m1"],
+  ["a quarantined member is left out", [up("1", { lastIndex: 11 }, { isQuarantined: true }), up("2")], "m2"],
+  ["so is one that an alarm names", [up("1"), up("2", {}, { appliedIndex: 10, alarms: [{ kind: "CORRUPT", memberId: "1" }] })], "m2"],
+  ["a full member is not", [up("1"), up("2", {}, { appliedIndex: 10, alarms: [{ kind: "NOSPACE", memberId: "1" }] })], "m1"],
+])("the source: %s", (_, members, name) => {
+  expect(plan(members).source.name).toBe(name);
+});
+
+test.each([
+  ["quorum", "are a quorum (3 of 5: m1, m2, m3)", [up("1"), go("2"), up("3", {}, { isQuarantined: true })]],
+  ["too-soon", "within 10 election timeouts: m2", [up("1"), up("2", { leaderlessTimeouts: 9 })]],
+  ["too-soon", "follows member 2", [up("1"), earlier("2", { leader: "2" })]],
+  ["too-soon", "connected to them: m3", [up("1", {}, { connected: ["3"] })]],
+  ["lost", "take no part yet: m2", [up("1"), down("2", { hasFiles: true })]],
+  ["histories", "m1, m2 may not share", [up("1", {}, { clusterId: "8" }), up("2", {}, { clusterId: "9" })]],
+  ["histories", "in place of m2", [up("1"), down("2", { code: "peer-url-taken" })]],
+  ["no-source", "no survivor", [go("1"), earlier("2"), up("26", {}, { isQuarantined: true })]],
+  ["no-source", "no survivor", [up("26", {}, { memberIds: [] })]],
+])("it is refused as %s: %s", (code, reason, members) => {
+  expect(plan(members)).toEqual({ kind: "refused", code, reason: expect.stringContaining(reason) });
+});
+
+test("life in the backup store refuses it, and a quarantined member that names its dead leader does not", () => {
+  expect(plan([up("1")], undefined, { backups: { showsLife: true } }).code).toBe("too-soon");
+  const stuck = up("2", { leaderlessTimeouts: 0 }, { isQuarantined: true, leader: "3" });
+  expect(plan([up("1"), stuck], undefined, { backups: { showsLife: false } }).kind).toBe("plan");
+});
+
+test.each([
+  [["m2", "3", "m4", "m5", "001A"], undefined],
+  [["m2", "m3", "m4", "m5"], "either: m26;"],
+  [["m1"], "m1 is named as lost, but responds with data"],
+  [["26"], '"26" is no member'],
+  [[], "either: m2, m26, m3, m4, m5;"],
+])("--lost=%s must name exactly the silent and the empty members", (lost, reason) => {
+  const result = plan([up("1"), down("2", { error: waitingToJoin }), down("26")], lost);
+  expect(result.reason).toEqual(reason && expect.stringContaining(reason));
+});
+
+test("an ambiguous or unusual name is refused, and printed as an id", () => {
+  const members = [up("1"), { ...down("2"), name: "m3" }, { ...down("4"), name: "a,b $(c)" }];
+  expect(plan(members, ["m3"]).reason).toContain("several members");
+  expect(lostFlag(reportOf(...members), plan(members).lost)).toBe("--lost=2,3,4,m5");
+});
+
+test("survivors that cannot be the source are warned of, unless their logs are known to be no better", () => {
+  const damaged = (id, lastIndex) => up(id, { lastIndex }, { isQuarantined: true });
+  expect(names(plan([up("1"), go("2"), damaged("26", 11), damaged("27", 10)]).mayHoldMore)).toEqual(["m2", "m26"]);
+});
+
+test.each([
+  [[up("2"), up("26"), up("27")], 1, []],
+  [[go("2")], 1, []],
+  [[go("2"), earlier("26")], 1, ["m26"]],
+  [[go("2"), up("26"), up("27")], 1, ["m2"]],
+  [[go("2"), go("26")], 2, []],
+])("only members of other releases are removed for --max-learners, learners first: %#", (others, learnersMax, dropped) => {
+  const result = plan([up("1"), ...others], undefined, { learnersMax });
+  expect(names(result.dropped)).toEqual(dropped);
+  expect(result.kept).toHaveLength(others.length - dropped.length);
+});
+
+test.each([
+  [up("2"), true],
+  [earlier("2", { build: { version: "1.5.0-dev" } }), true],
+  [earlier("2", { build: { version: "2.0.0" } }), true],
+  [earlier("2", { build: { version: "1.4.0" } }), false],
+  [up("2", {}, { isQuarantined: true }), false],
+])("the diagnosis prints the command wherever a member can be the source: %#", (member, isPrinted) => {
+  const state = reportOf(earlier("1", { committedIndex: 10 }), member);
+  const steps = remedyFor(findingsIn(state, undefined).find(({ kind }) => kind === "noQuorum"), { state, words: diagnosisWords });
+  const commands = steps.flatMap((step) => step.commands);
+  expect(commands.includes("etcdctl --endpoints=http://c2 recover --lost=m3,m4,m5 --apply")).toBe(isPrinted);
+  expect(commands.join().includes("--force-new-cluster")).toBe(!isPrinted);
+});

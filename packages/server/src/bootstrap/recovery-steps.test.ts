@@ -1,0 +1,55 @@
+import { expect, test } from "vitest";
+import { DatabaseBehindLogError } from "./matching-snapshot-record.js";
+import { openStorage } from "./open-storage.js";
+import { openWithPlaceholder } from "./placeholder.js";
+import { hasPlan, writePlan } from "./stored-plan.js";
+import * as testing from "./testing/memory-member.js";
+
+const { adding, change, defaults, directories, member } = testing;
+const jump = { index: 5000, term: 900, revision: 10_000 };
+const plan = { clusterId: "7", source: "1", lastIndex: 7, lastTerm: 2, kept: ["2", "4"], ...jump };
+
+/** Member 1 has three voters and a learner. Its last three entries are not known to be committed. */
+async function prepare(differences = {}) {
+  const env = testing.memberEnv();
+  const founding = [adding(1n), adding(2n), adding(3n), adding(4n, { isLearner: true })];
+  const entries = [...founding, adding(5n), change("removeNode", 2n), change("removeNode", 1n)];
+  await testing.writeLog(env, { entries, commit: 4 });
+  await testing.writeDatabase(env, "lmdb-1", { owner: testing.ownMetadata, isLive: true });
+  await writePlan(env.disk, member, { ...plan, ...differences });
+  return env;
+}
+
+const open = (env) => openStorage(env, defaults, directories, testing.storageOptions(env));
+
+test("the source becomes the only voter at the plan's position, also for the next start", async () => {
+  const env = await prepare();
+  for (let start = 0; start < 2; start++) {
+    const { state, log, live } = await open(env);
+    expect(log.log.initialState()).toMatchObject({
+      hardState: { term: 900, commit: 5000 },
+      confState: { voters: [1n], learners: [2n, 4n] },
+    });
+    expect([log.markedIndex, state.mvcc.currentRevision(), state.mvcc.compactRevision()]).toEqual([5000, 10_000, 10_000]);
+    expect([state.membership.removedIds(), state.membership.demotedIds()]).toEqual([[3n, 5n], [2n]]);
+    expect(await hasPlan(env.disk, member)).toBe(false);
+    await Promise.all([log.wal.close(), live.backend.close()]);
+  }
+});
+
+test.each([{ lastIndex: 6 }, { lastTerm: 1 }, { term: 2 }])("a plan that the log has overtaken is discarded: %j", async (old) => {
+  const env = await prepare(old);
+  const { state, log } = await open(env);
+  expect([state.machine.applied.index, log.log.initialState().hardState.commit]).toEqual([0, 4]);
+  expect(await hasPlan(env.disk, member)).toBe(false);
+});
+
+test.each([{ source: "2" }, { clusterId: "8" }])("the plan of another member is refused: %j", async (other) => {
+  await expect(open(await prepare(other))).rejects.toThrow("is that of another member");
+});
+
+test("a source that has lost its database does not go back to its old cluster", async () => {
+  const env = await prepare();
+  const cause = new DatabaseBehindLogError("lost");
+  await expect(openWithPlaceholder(env, defaults, directories, testing.storageOptions(env), cause)).rejects.toBe(cause);
+});
