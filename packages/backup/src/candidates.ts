@@ -44,7 +44,8 @@ export function judgeCandidate(found: Survey, history: History): Verdict<"closed
   const { id } = history;
   const last = historiesOfCluster(found).find((each) => each.id === writer.lastHistory);
   const foreignFile = writer.abandoned?.get(id);
-  if (writer.isForced === true) return verdict("closed", "the cluster was started with --force-new-cluster");
+  if (writer.isForced === true)
+    return verdict("closed", "the cluster was recovered, or started with --force-new-cluster");
   if (last && isBranchOf(standing, last, history)) return verdict("ignored", "it belongs to the member's original");
   // A branch that is in line may be the member's own: it may have joined the forced cluster before that had a history.
   if (last && isBranchOf(standing, history, last) && !isInLine(standing, id))

@@ -58,7 +58,7 @@ export function judgeOrigin(found: Survey, { event, from, isProbable }: Descent)
   if (event === "none") return verdict("unknown", "a client cannot know where the cluster comes from");
   if (from === undefined) return verdict("unknown", "the predecessor is not in the line of succession");
   if (event === "force" && wasEmptied) return verdict("unknown", "the cluster was emptied before it was forced");
-  if (event === "force") return verdict("force", "the cluster was started with --force-new-cluster");
+  if (event === "force") return verdict("force", "the cluster was recovered, or started with --force-new-cluster");
   if (event === "restore") return verdict("restore", "the cluster was restored from the predecessor");
   if (isProbable) return verdict("proof", "the cluster has probably gone on from the predecessor");
   return verdict("unknown", "an emptied cluster may have overtaken its backups");

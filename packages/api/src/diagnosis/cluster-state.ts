@@ -41,7 +41,7 @@ export interface MemberView {
   readonly lastLeaderTerm: number;
   readonly committedIndex: number;
   readonly appliedIndex: number;
-  /** Absent in Go etcd and in releases before 1.5, which cannot be the source of a recovery. */
+  /** Absent in Go etcd, in releases before 1.5 and with `--memory`. Such a member cannot be the source of a recovery. */
   readonly log?: LogView | undefined;
   /** It has found its data to be damaged. That raises no alarm while other members are healthy. */
   readonly isQuarantined: boolean;

@@ -54,7 +54,8 @@ export function planRecovery(facts: RecoveryFacts, named?: readonly string[]): R
     (source && refuseTooSoon(facts));
   if (refusal !== undefined) return refusal;
   if (source === undefined) {
-    const reason = "no survivor can be the source, which must be an intact member of etcd-ts 1.5 or later";
+    const reason =
+      "no survivor can be the source, which must be an intact member of etcd-ts 1.5 or later with a data directory";
     return refused("no-source", `${reason}; run "etcdctl doctor" for the other ways`);
   }
   const others = survivors.filter((member) => member !== source);

@@ -76,7 +76,7 @@ function candidatesIn({ members, outsiders = [], alarms }: ClusterState): readon
 
 /** A view that is made from a member's metrics has its release, but not its log. */
 function hasRecoveryRoute({ probe: { view } }: ReportedMember): boolean {
-  const [major = 0, minor = 0] = view?.build?.version.split(".").map(Number) ?? [];
+  const [major = 0, minor = 0] = (view?.build?.version ?? "").split(".").map(Number);
   return view?.log !== undefined || major > 1 || (major === 1 && minor >= 5);
 }
 

@@ -123,7 +123,8 @@ export async function probeHttp(endpoint: string, connected: Connected): Promise
     // The client port of a member that has had no quorum since its start gives only the report.
     const report = status === 503 ? await getJson<ClusterReport>("/console/cluster.json") : undefined;
     const own = report?.members?.find(({ id }) => id === report.servedBy)?.probe.view;
-    if (own !== undefined) return { view: own, report, isLeaderless: true };
+    const wantsCredentials = report?.isRedacted === true && (options.tls?.cert ?? options.tls?.certFile) === undefined;
+    if (own !== undefined) return { view: own, report, wantsCredentials, isLeaderless: true };
     // A member that has started without its damaged database gives its view, but no list.
     const view = status === 200 || status === 503 ? await getJson<MemberView>("/members/view") : undefined;
     if (status === 200) return { isPeerPort: true, members: peerListIn(members), view };

@@ -68,8 +68,9 @@ async function atSource(arrived: readonly Surveyed[], connected: Connected): Pro
     (logOf(other).lastTerm - logOf(one).lastTerm || logOf(other).lastIndex - logOf(one).lastIndex) > 0 ? other : one,
   );
   const source = chooseSource(best.survey.report);
-  // With a leader any member will do, since only promotions are left.
-  if (source === undefined || ownView(best)?.leader !== "0") return best;
+  if (source === undefined) return best;
+  // A member that has caught up with a leader will do, since at most promotions are left.
+  if (ownView(best)?.leader !== "0" && logOf(best).lastTerm === source.probe.view?.log?.lastTerm) return best;
   const isSource = ({ survey }: Surveyed): boolean => survey.report.servedBy === source.id;
   const known = arrived.find(isSource);
   if (known !== undefined) return known;

@@ -17,7 +17,7 @@ const overruledIdsMax = 16;
 export interface ForceIds {
   /** The id of the last forced start of this member's cluster. It is empty if there has been none. */
   readonly forceId: string;
-  /** The force ids of clusters beside which this member has gone on in a working quorum. It never follows those. */
+  /** The force ids and recovery ids of clusters beside which this member has gone on in a working quorum. It never follows those. */
   readonly overruledIds: readonly string[];
 }
 

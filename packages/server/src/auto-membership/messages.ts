@@ -62,6 +62,8 @@ export interface Claim {
   readonly isSubjectRemoved: boolean;
   /** See force-history.ts. */
   readonly forceId?: string | undefined;
+  /** It names the last `etcdctl recover` that the member's data come from. Absent without one, and before release 1.5. */
+  readonly recoveryId?: string | undefined;
   /** It is random for each process. */
   readonly instance?: string | undefined;
   /** How new the table is. */
@@ -155,6 +157,7 @@ function claimIn(fields: Fields): Claim | undefined {
     isQuarantined: fields["isQuarantined"] === true,
     isSubjectRemoved: fields["isSubjectRemoved"] === true,
     forceId: forceIdOf(fields["forceId"]),
+    recoveryId: forceIdOf(fields["recoveryId"]),
     instance: optionalText(fields["instance"]),
     appliedIndex: typeof appliedIndex === "number" ? appliedIndex : undefined,
     appliedTerm: typeof appliedTerm === "number" ? appliedTerm : undefined,

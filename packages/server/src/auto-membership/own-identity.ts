@@ -15,6 +15,7 @@ export interface OwnIdentity extends ForceIds {
   readonly id: bigint;
   readonly clusterId: bigint;
   readonly clusterName: string;
+  readonly recoveryId?: string | undefined;
   /** The URLs that its `--join`, its member table and its log name. */
   readonly knownUrls: readonly string[];
   /** A random value by which this process recognises its own responses. */
@@ -88,6 +89,7 @@ export function ownIdentity(
     knownUrls: [...namedUrls(parts.join.target), ...memberUrls, ...[...(founders?.values() ?? [])].flat()],
     clusterName: parts.clusterName,
     ...parts.history.ids,
+    recoveryId: recoveryIdOf(member),
     ...{ id, clusterId, appliedIndex, instance: parts.instance },
     advertisedUrls: advertisedUrls(parts),
     reachedUrls: parts.callers.reachedUrls,
@@ -126,10 +128,16 @@ export function claimOf(
     isSubjectRemoved: subjectId !== undefined && member.membership.isRemoved(idOf(subjectId)),
     instance,
     forceId: history.ids.forceId,
+    recoveryId: recoveryIdOf(member),
     appliedIndex,
     appliedTerm: typeof term === "string" ? member.appliedTerm : term,
     hasLeader: member.leader !== 0n,
   };
+}
+
+/** No two recoveries go on at the same revision. The id has the form of a force id. */
+function recoveryIdOf({ membership }: Member): string | undefined {
+  return membership.lastRecovery?.revision.toString(16).padStart(16, "0");
 }
 
 /** The last entry that the member table reflects. After a restart, apply begins further back, at the log's snapshot record. */

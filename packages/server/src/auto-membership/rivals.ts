@@ -37,10 +37,12 @@ export class Rivals {
     // Every removal is disputed for a moment, until the removed member has lost its leader.
     const { since = 0, until = 0 } = this.#dispute ?? {};
     const lasting = until - since > leaderLossTimeouts * this.#parts.config.electionMs ? opponents : [];
-    // A quorum that works beside a forced cluster commits writes which that lacks. It must never follow that cluster.
-    const forced = lasting.find((each) => each.role === "peer" && each.isSubjectRemoved && isForcedApart(own, each));
-    if (forced?.forceId !== undefined && now.hasLeader && !quarantine.isActive) {
-      this.#parts.history.overrule(forced.forceId).catch((error: unknown) => {
+    // A quorum that works beside a forced or recovered cluster commits writes which that lacks. It must never follow that cluster.
+    const [splitId] = lasting
+      .filter((each) => each.role === "peer" && each.isSubjectRemoved)
+      .flatMap((each) => splitIdOf(own, each) ?? []);
+    if (splitId !== undefined && now.hasLeader && !quarantine.isActive) {
+      this.#parts.history.overrule(splitId).catch((error: unknown) => {
         logger.log("warn", "automatic membership: failed to record a forced cluster", { error: String(error) });
       });
     }
@@ -62,6 +64,12 @@ export function rivalsOf(own: OwnIdentity, witnesses: readonly Witness[], oppone
     return kind === undefined ? [] : [{ kind, memberId, clusterId, isHeld: !witness.isRunning }];
   });
   return [...new Map(rivals.map((rival) => [`${rival.kind} ${rival.memberId}`, rival])).values()];
+}
+
+/** The id of the forced start or the recovery that lies between the two, if there is one. */
+function splitIdOf(own: OwnIdentity, witness: Witness): string | undefined {
+  if (isForcedApart(own, witness)) return witness.forceId;
+  return witness.recoveryId === own.recoveryId ? undefined : witness.recoveryId;
 }
 
 /** Whether one of the two runs on although the other has removed it. */

@@ -190,7 +190,8 @@ async function openUnderLock(
     flushResponses: options.flushResponses ?? (() => {}),
     failed,
   });
-  trackLog(member, log.log);
+  // A member in memory cannot be the source of a recovery, because it would open again without its data.
+  if (!config.memory) trackLog(member, log.log);
   if (placeholder !== undefined) member.startWithoutDatabase(placeholder.cause);
   const peers = new Map(log.members.map(({ id, peerUrls }) => [id, peerUrls]));
   return { member, peers, log: log.log, wal: log.wal, placeholder };

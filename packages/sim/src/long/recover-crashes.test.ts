@@ -66,6 +66,7 @@ test.each([
 
 test.each([
   { join: undefined, hasData: true },
+  { join: undefined, hasData: false },
   { join: "urls", hasData: true },
   { join: "urls", hasData: false },
 ])("lost members that return do not undo a recovery: %j", async ({ join, hasData }) => {

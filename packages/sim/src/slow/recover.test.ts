@@ -173,6 +173,34 @@ test("with --join, a majority that was only cut off goes on, and both sides repo
   const reportsSplit = (node) => node.member?.autoMembership().rivals.some(({ kind }) => kind === "split");
   await scenario.until("two clusters are reported", 30_000, () => reportsSplit(a) && reportsSplit(minority));
   await scenario.run(10_000);
+  // It has taken writes that the recovered side lacks, so it keeps its data through a restart.
+  scenario.stop(a, b);
+  scenario.start(a, b);
+  await scenario.until("the majority serves again", 30_000, () => a.serving && b.serving);
   expect(await scenario.write(a)).toBe(15);
   expect(await scenario.call(a, clusterService.memberList, {})).toMatchObject({ response: { members: { length: 3 } } });
+});
+
+test("the source goes on when a survivor that it has demoted leads the lost members", async () => {
+  const scenario = new RecoveryScenario({ members: 5, join: "urls" });
+  const [a, b, c, d, e] = await scenario.founded();
+  scenario.promiseAll();
+  scenario.stop(a, b, c);
+  const { source: chosen } = await scenario.plan(d);
+  const [source, other] = chosen.name === d.name ? [d, e] : [e, d];
+  await scenario.apply(source, [a, b, c]);
+  scenario.separate([source], [a, b, c]);
+  // The heartbeats of the other wait in the network until the link heals.
+  scenario.cluster.fabric.cut(source.machine.host, other.machine.host);
+  scenario.start(a, b, c);
+  await scenario.until("the old cluster has a leader", 20_000, () => other.member.leader !== 0n && source.serving);
+  const { running } = source;
+  [a, b, c].find(({ member }) => member?.isLeader)?.member.moveLeader(other.memberId, () => {});
+  await scenario.until("the other leads", 5000, () => other.member.isLeader);
+  await scenario.run(1000);
+  scenario.stop(a, b, c);
+  scenario.cluster.fabric.heal();
+  await scenario.promote(source);
+  await scenario.checkRecovered([source, other]);
+  expect(source.running).toBe(running);
 });
