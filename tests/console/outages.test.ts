@@ -116,7 +116,8 @@ describe.each(["ours", "Go"])("%s", (kind) => {
     await badge(page, "No quorum");
     await page.getByText("1 of 3 voting members is reachable").waitFor();
     await page.getByText(`The last leader was ${leader.name}`).waitFor();
-    const command = kind === "ours" ? / recover --lost=\S+ --apply/ : `etcd --force-new-cluster --name=${serving.name} `;
+    const command =
+      kind === "ours" ? / recover --lost=\S+ --apply/ : `etcd --force-new-cluster --name=${serving.name} `;
     await page.getByText(command).waitFor();
     expect(await row(page, serving).locator('[data-label="Commit index"]').textContent()).toMatch(/^[1-9]\d*$/);
     await screenshot(page, `${kind}-no-quorum`);

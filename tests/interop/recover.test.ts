@@ -46,9 +46,11 @@ test.each([3, 5])("kube-apiserver lists what the store has after %i voters have 
   const url = members.map(({ client }) => secure(client)).join();
   await withApiServer({ url, ca, certificate, key, directory: nodes.root }, async ({ call }) => {
     const path = "/api/v1/namespaces/default/configmaps";
-    const create = (name) => expect.poll(async () => (await call("POST", path, { metadata: { name } })).status).toBeOneOf([201, 409]);
+    const create = (name) =>
+      expect.poll(async () => (await call("POST", path, { metadata: { name } })).status).toBeOneOf([201, 409]);
     // With a version of 0 the list comes from the API server's cache.
-    const listed = async (query) => JSON.parse((await call("GET", path + query)).body).items?.map((each) => each.metadata.name);
+    const listed = async (query) =>
+      JSON.parse((await call("GET", path + query)).body).items?.map((each) => each.metadata.name);
     await create("kept");
     await Promise.all(survivors.map((node) => node.stop()));
     for (let n = 0; n < 25; n++) await create(`lost-${n}`);

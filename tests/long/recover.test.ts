@@ -93,7 +93,6 @@ test("five voters with --join, --wal-dir and ports for gRPC alone: the survivors
   const [m1, m2, ...lost] = members;
   const own = nodes.client([m2]);
   const { header } = await own.kv.put("key", "kept");
-  await own.maintenance.alarmList();
   const watches = [m1, m2].map((node) => nodes.client([node]).watch("key", { startRevision: header.revision + 1 }));
   await Promise.all(watches.map(({ created }) => created));
   const ends = watches.map((watch) => watch.next().catch(String));
@@ -106,6 +105,7 @@ test("five voters with --join, --wal-dir and ports for gRPC alone: the survivors
   for (const end of ends) expect(await end).toMatch(/compacted/);
   expect((await own.cluster.memberList()).members.map(({ isLearner }) => isLearner)).toEqual([false, false]);
   for (const node of lost) nodes.restart(node);
+  for (const node of lost) await node.logs("ready to serve client requests");
   const voters = async () => (await own.cluster.memberList()).members.filter(({ isLearner }) => !isLearner);
   await expect.poll(voters).toHaveLength(5);
   expect(await nodes.hashes(members)).toHaveLength(1);

@@ -32,8 +32,16 @@ test.each([
   ["a voter beats a replica with the same log", [up("26"), up("3")], "m3"],
   ["the order of the report does not matter", [up("2"), up("1")], "m1"],
   ["a quarantined member is left out", [up("1", { lastIndex: 11 }, { isQuarantined: true }), up("2")], "m2"],
-  ["so is one that an alarm names", [up("1"), up("2", {}, { appliedIndex: 10, alarms: [{ kind: "CORRUPT", memberId: "1" }] })], "m2"],
-  ["a full member is not", [up("1"), up("2", {}, { appliedIndex: 10, alarms: [{ kind: "NOSPACE", memberId: "1" }] })], "m1"],
+  [
+    "so is one that an alarm names",
+    [up("1"), up("2", {}, { appliedIndex: 10, alarms: [{ kind: "CORRUPT", memberId: "1" }] })],
+    "m2",
+  ],
+  [
+    "a full member is not",
+    [up("1"), up("2", {}, { appliedIndex: 10, alarms: [{ kind: "NOSPACE", memberId: "1" }] })],
+    "m1",
+  ],
 ])("the source: %s", (_, members, name) => {
   expect(plan(members).source.name).toBe(name);
 });
@@ -86,11 +94,14 @@ test.each([
   [[go("2"), earlier("26")], 1, ["m26"]],
   [[go("2"), up("26"), up("27")], 1, ["m2"]],
   [[go("2"), go("26")], 2, []],
-])("only members of other releases are removed for --max-learners, learners first: %#", (others, learnersMax, dropped) => {
-  const result = plan([up("1"), ...others], undefined, { learnersMax });
-  expect(names(result.dropped)).toEqual(dropped);
-  expect(result.kept).toHaveLength(others.length - dropped.length);
-});
+])(
+  "only members of other releases are removed for --max-learners, learners first: %#",
+  (others, learnersMax, dropped) => {
+    const result = plan([up("1"), ...others], undefined, { learnersMax });
+    expect(names(result.dropped)).toEqual(dropped);
+    expect(result.kept).toHaveLength(others.length - dropped.length);
+  },
+);
 
 test.each([
   [up("2"), true],
@@ -100,7 +111,10 @@ test.each([
   [up("2", {}, { isQuarantined: true }), false],
 ])("the diagnosis prints the command wherever a member can be the source: %#", (member, isPrinted) => {
   const state = reportOf(earlier("1", { committedIndex: 10 }), member);
-  const steps = remedyFor(findingsIn(state, undefined).find(({ kind }) => kind === "noQuorum"), { state, words: diagnosisWords });
+  const steps = remedyFor(
+    findingsIn(state, undefined).find(({ kind }) => kind === "noQuorum"),
+    { state, words: diagnosisWords },
+  );
   const commands = steps.flatMap((step) => step.commands);
   expect(commands.includes("etcdctl --endpoints=http://c2 recover --lost=m3,m4,m5 --apply")).toBe(isPrinted);
   expect(commands.join().includes("--force-new-cluster")).toBe(!isPrinted);

@@ -50,7 +50,7 @@ function watching(contact, { isConnected = true, voterIds } = {}) {
     ...{ clock, logger, leader: 2n, quarantine: {}, connections: { isActive: () => isConnected } },
     ...{
       memberId: 1n,
-      membership: { members: () => [] },
+      membership: { members: () => [], member: () => undefined },
       appliedTerm: 5,
       raftStatus: () => ({ hardState: { term: 5 } }),
     },

@@ -55,8 +55,8 @@ export function witnessesIn(own: OwnIdentity, contacts: readonly Contact[]): rea
 function roleOf(own: OwnIdentity, { url, clusterName }: Contact, claim: Claim): Role {
   const isKnown = sharesUrl(own.knownUrls, [url]);
   if (idOf(claim.clusterId) !== own.clusterId) return isKnown ? "other-cluster" : "unknown";
-  if (isForcedApart(own, claim) && !mayFollow(own, url, claim)) return "unknown";
   if (claim.recoveryId !== undefined && own.overruledIds.includes(claim.recoveryId)) return "unknown";
+  if (isForcedApart(own, claim) && !mayFollow(own, url, claim)) return "unknown";
   if (isKnown) return "peer";
   // An old copy of a sole voter knows none of the members that joined later, so it has to believe those that call it.
   // It does not believe a forced copy of itself, or a cluster whose ids are equal only because its flags were.

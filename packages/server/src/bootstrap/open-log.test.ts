@@ -16,7 +16,7 @@ const state = { facts: { description: "the database", applied: { index: 0, term:
 
 function open(memberDirectory: string, walDirectory: string, memberId: bigint) {
   const options = { segmentSizeBytes: 4096, admission: { memberId, clusterId: 9n, members: [] } };
-  const membership = { members: () => [], member: () => undefined };
+  const membership = { members: () => [], member: () => undefined, demotedIds: () => [] };
   return openLog(env, { memberDirectory, walDirectory }, configFromFlags({}).config, { ...state, membership }, options);
 }
 
@@ -60,6 +60,7 @@ function start(
     isLearner: learners.includes(id),
   }));
   const membership = {
+    demotedIds: () => [],
     members: () => members,
     member: (id) => members.find((each) => each.id === id),
     confState: () => ({ ...emptyConfState, voters, learners }),

@@ -5,7 +5,11 @@ const nowMs = 1_800_000_000_000;
 const small = { index: 90, term: 3, revision: 40 };
 
 test("the latest plausible clock gives all three numbers", () => {
-  expect(jumpFrom(small, [0, nowMs + 0.5, Date.UTC(2300), Number.NaN])).toEqual({ revision: 1.8e15, index: 0.9e15, term: 1.8e9 });
+  expect(jumpFrom(small, [0, nowMs + 0.5, Date.UTC(2300), Number.NaN])).toEqual({
+    revision: 1.8e15,
+    index: 0.9e15,
+    term: 1.8e9,
+  });
 });
 
 test("a later recovery lands above an earlier one, whether or not it has seen that", () => {

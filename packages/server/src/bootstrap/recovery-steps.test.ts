@@ -30,19 +30,24 @@ test("the source becomes the only voter at the plan's position, also for the nex
       hardState: { term: 900, commit: 5000 },
       confState: { voters: [1n], learners: [2n, 4n] },
     });
-    expect([log.markedIndex, state.mvcc.currentRevision(), state.mvcc.compactRevision()]).toEqual([5000, 10_000, 10_000]);
+    expect([log.markedIndex, state.mvcc.currentRevision(), state.mvcc.compactRevision()]).toEqual([
+      5000, 10_000, 10_000,
+    ]);
     expect([state.membership.removedIds(), state.membership.demotedIds()]).toEqual([[3n, 5n], [2n]]);
     expect(await hasPlan(env.disk, member)).toBe(false);
     await Promise.all([log.wal.close(), live.backend.close()]);
   }
 });
 
-test.each([{ lastIndex: 6 }, { lastTerm: 1 }, { term: 2 }])("a plan that the log has overtaken is discarded: %j", async (old) => {
-  const env = await prepare(old);
-  const { state, log } = await open(env);
-  expect([state.machine.applied.index, log.log.initialState().hardState.commit]).toEqual([0, 4]);
-  expect(await hasPlan(env.disk, member)).toBe(false);
-});
+test.each([{ lastIndex: 6 }, { lastTerm: 1 }, { term: 2 }])(
+  "a plan that the log has overtaken is discarded: %j",
+  async (old) => {
+    const env = await prepare(old);
+    const { state, log } = await open(env);
+    expect([state.machine.applied.index, log.log.initialState().hardState.commit]).toEqual([0, 4]);
+    expect(await hasPlan(env.disk, member)).toBe(false);
+  },
+);
 
 test.each([{ source: "2" }, { clusterId: "8" }])("the plan of another member is refused: %j", async (other) => {
   await expect(open(await prepare(other))).rejects.toThrow("is that of another member");

@@ -31,5 +31,7 @@ test("a damaged plan and one of a later format are refused", async () => {
     await expect(read(content)).rejects.toThrow("is damaged");
   }
   const later = '{"format":2}';
-  await expect(read(`${later}\n${(crc32c(0, Buffer.from(later)) >>> 0).toString(16)}\n`)).rejects.toThrow("has format 2");
+  await expect(read(`${later}\n${(crc32c(0, Buffer.from(later)) >>> 0).toString(16)}\n`)).rejects.toThrow(
+    "has format 2",
+  );
 });

@@ -63,8 +63,7 @@ export async function openContinuousBackup(
         forgetForcedStart(disk, `${dataDir}/member`).catch((error: unknown) => warnOfNote(member, error));
       });
       const options = {
-        fullIntervalMs,
-        keptMs,
+        ...{ fullIntervalMs, keptMs },
         buffer: { ...bufferDefault, memoryBytes },
         isDeposed: () => isDeposed(member),
         member: writerName(config),
