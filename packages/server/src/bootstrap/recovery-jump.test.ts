@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
 import { jumpFrom } from "./recovery-jump.js";
 
-const nowMs = 1_800_000_000_000;
+const nowMs = Date.UTC(2020) + 180_000_000_000;
 const small = { index: 90, term: 3, revision: 40 };
 
 test("the latest plausible clock gives all three numbers", () => {
-  expect(jumpFrom(small, [0, nowMs + 0.5, Date.UTC(2300), Number.NaN])).toEqual({
-    revision: 1.8e15,
-    index: 0.9e15,
-    term: 1.8e9,
+  expect(jumpFrom(small, [0, nowMs + 0.5, Date.UTC(2049), Number.NaN])).toEqual({
+    revision: 1.8e14,
+    index: 0.9e14,
+    term: 1.8e8,
   });
 });
 
@@ -21,7 +21,11 @@ test("a later recovery lands above an earlier one, whether or not it has seen th
 });
 
 test("without a clock that is a second ahead, the numbers still rise", () => {
-  const highest = { index: 1e15, term: 1.9e9, revision: 1.8e15 };
-  expect(jumpFrom(highest, [nowMs + 999])).toEqual({ revision: 1.8e15 + 1e9, index: 1e15 + 1000, term: 1.9e9 + 1000 });
+  const highest = { index: 1e14, term: 1.9e8, revision: 1.8e14 };
+  expect(jumpFrom(highest, [nowMs + 999])).toEqual({ revision: 1.8e14 + 1e9, index: 1e14 + 1000, term: 1.9e8 + 1000 });
   expect(jumpFrom(small, [0]).revision).toBe(1e9 + 40);
+});
+
+test("no clock leads to more than the 15 digits that peers read", () => {
+  for (let year = 1970; year < 2400; year++) expect(jumpFrom(small, [Date.UTC(year)]).revision).toBeLessThan(0.91e15);
 });

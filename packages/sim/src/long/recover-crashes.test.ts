@@ -73,7 +73,11 @@ test.each([
   let recoveries = 0;
   for (let step = 0; ; step++) {
     const run = await recoverUntil(step, { join }, ({ scenario, lost }) => {
-      for (const node of hasData ? [] : lost) scenario.wipe(node);
+      for (const node of hasData ? [] : lost) {
+        scenario.wipe(node);
+        // Without --join, an empty member refuses to start while a survivor lists it. The operator leaves it off.
+        node.putBack = () => Object.assign(node, { removed: true });
+      }
       scenario.start(...lost);
     });
     if (run === undefined) break;
