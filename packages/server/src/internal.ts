@@ -39,7 +39,7 @@ export {
   storedTableNames,
   tableNames,
 } from "./database.js";
-export { type AssembledMember, assembleMember, requestTimeoutMs } from "./embed/assembly.js";
+export { type AssembledMember, assembleMember } from "./embed/assembly.js";
 export { type EnteredMember, enterCluster } from "./embed/enter-cluster.js";
 export type {
   Bcrypt,
@@ -89,6 +89,7 @@ export { notifyReady } from "./platform/process/service-manager.js";
 export { type IssuedCertificate, issueCertificate } from "./platform/security/issue-certificate.js";
 export { selfSignedFiles } from "./platform/security/self-signed.js";
 export { serverTls, type TlsVersions, tlsGuard } from "./platform/security/tls.js";
+export { requestTimeoutMs } from "./request-timeout.js";
 export { forgottenStatus } from "./retries/results.js";
 export { connectionsMax } from "./rpc/client-capacity.js";
 export { ClientPressure, createPressureMetrics, type PressureMetrics } from "./rpc/client-pressure.js";

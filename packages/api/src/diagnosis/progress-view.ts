@@ -11,7 +11,7 @@
 export type Work = "read" | "proposal" | "log" | "database" | "expiry" | "renewal";
 
 /** The kinds of call that a member refuses when it is overloaded. */
-export type OverloadKind = "writes" | "ranges" | "sign-ins";
+export type OverloadKind = "writes" | "ranges" | "gets" | "sign-ins";
 
 /** An applied index, and the revision after that entry. */
 export type Position = readonly [index: number, revision: number];

@@ -78,7 +78,12 @@ export const diagnosisWords = {
     `Requests on most voters wait for over two election timeouts. The leader ${leader} is slow, or the cluster is overloaded.`,
   foundOverloaded: (member: string, calls: string): string =>
     `${member} is overloaded, and refuses calls that it cannot serve within their deadline: ${calls}.`,
-  overloadedCalls: { writes: "writes and lease grants", ranges: "lists", "sign-ins": "sign-ins with passwords" },
+  overloadedCalls: {
+    writes: "writes and lease grants",
+    ranges: "lists",
+    gets: "gets",
+    "sign-ins": "sign-ins with passwords",
+  },
   foundSlowLog: (member: string, time: string): string =>
     `The last writes to the WAL of ${member} took about ${time} each, several times as long as on the other members.`,
   foundPaused: (member: string, share: string): string =>

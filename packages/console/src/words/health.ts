@@ -242,7 +242,12 @@ export const healthWords = {
     english.foundOverloaded,
     (member, calls) => `${member} 已过载，正在拒绝无法在期限内处理的调用：${calls}。`,
   ),
-  overloadedCalls: both(english.overloadedCalls, { writes: "写入和租约创建", ranges: "列表", "sign-ins": "密码登录" }),
+  overloadedCalls: both(english.overloadedCalls, {
+    writes: "写入和租约创建",
+    ranges: "列表",
+    gets: "单键读取",
+    "sign-ins": "密码登录",
+  }),
   foundSlowLog: both(
     english.foundSlowLog,
     (member, time) => `${member} 最近的 WAL 写入每次耗时约 ${time}，是其他成员的数倍。`,

@@ -136,7 +136,7 @@ export class Http2Connection {
         },
         onSettings: () => role.onSettings(),
         onDrainPing: () => this.#onDrainPing(),
-        onLagPing: () => this.inputLag.acknowledged(this.nowMs),
+        onLagPing: () => this.inputLag.acknowledged(),
         onGoAway: (lastStreamId, code, debug) => this.#onGoAway(lastStreamId, code, debug),
         streamError: (streamId, code, why) => this.#streamError(streamId, code, why),
         fail: (code, why) => this.fail(code, why),

@@ -2,38 +2,39 @@
  * How long a connection's input has waited to be read. A deadline begins at the client, so a server that is behind with
  * reading would otherwise take calls for new whose clients have gone.
  *
- * The acknowledgement of a PING queues behind the input that was sent before it. PINGs are sent only while reading is behind.
+ * The acknowledgement of a PING queues behind the input that was sent before it. So whatever is read before it is older than
+ * the PING. PINGs are sent only while reading is behind.
  */
 
+const intervalMs = 100;
+/** With so many unacknowledged, the lag is measured less precisely. */
+const pendingMax = 64;
+
 export class InputLag {
-  /** Of the PING that is not acknowledged yet. */
-  #sentAtMs: number | undefined;
+  /** When each unacknowledged PING was sent, oldest first. */
+  readonly #sentAtMs: number[] = [];
   /** When input was last left unread. */
   #behindAtMs = 0;
-  /** The lag that the last PING has shown. It holds for as long as it has lasted. */
-  #measured = { ms: 0, untilMs: 0 };
+
+  /**
+   * The lag of what is read now is at least this. It grows only while reading is behind, because an acknowledgement is also
+   * late if its client is slow to read.
+   */
+  get ms(): number {
+    const oldestMs = this.#sentAtMs[0];
+    return oldestMs === undefined ? 0 : this.#behindAtMs - oldestMs;
+  }
 
   /** Input is left unread for lack of time. Returns true if a PING is to be sent now. */
   fellBehind(nowMs: number): boolean {
     this.#behindAtMs = nowMs;
-    if (this.#sentAtMs !== undefined) return false;
-    this.#sentAtMs = nowMs;
+    const lastMs = this.#sentAtMs.at(-1) ?? Number.NEGATIVE_INFINITY;
+    if (this.#sentAtMs.length === pendingMax || nowMs - lastMs < intervalMs) return false;
+    this.#sentAtMs.push(nowMs);
     return true;
   }
 
-  acknowledged(nowMs: number): void {
-    const ms = this.#pendingMs;
-    this.#measured = { ms, untilMs: nowMs + ms };
-    this.#sentAtMs = undefined;
-  }
-
-  /** The lag of what is read now. */
-  msAt(nowMs: number): number {
-    return Math.max(this.#pendingMs, nowMs < this.#measured.untilMs ? this.#measured.ms : 0);
-  }
-
-  /** It grows only while reading is behind, because an acknowledgement is also late if its client is slow to read. */
-  get #pendingMs(): number {
-    return this.#sentAtMs === undefined ? 0 : this.#behindAtMs - this.#sentAtMs;
+  acknowledged(): void {
+    this.#sentAtMs.shift();
   }
 }

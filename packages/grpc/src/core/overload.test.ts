@@ -43,20 +43,23 @@ test("requests that differ in their timeout alone each have their own", () => {
   expect(server.said()).toEqual([expect.stringContaining("grpc-status=4"), expect.stringContaining("malformed")]);
 });
 
-test("a call that has waited in its socket began that much earlier", () => {
+test("the time that a call has waited in its socket counts towards its deadline", () => {
   const lags = [];
   const server = serverOf((call) => lags.push(call.arrivedMs - call.startedMs));
-  const callAt = (id, nowMs) => server.advance(nowMs - server.nowMs).receive(request(id, path, ""));
+  const callAt = (id, nowMs) =>
+    server.advance(nowMs - server.nowMs).receive(request(id, path, "", [["grpc-timeout", "5S"]]));
   const { connection } = server.server;
   connection.fellBehind(0);
-  const [sent] = server.frames();
+  const acknowledgement = frame(FrameType.ping, Flag.ack, 0, server.frames()[0].payload);
   // The client is slow to acknowledge, but the server has read all that it has sent.
   callAt(1, 300);
-  connection.fellBehind(900);
-  expect(server.frames()).toEqual([]);
+  for (const nowMs of [500, 550, 900]) connection.fellBehind(nowMs);
+  expect(server.frames()).toHaveLength(2);
   callAt(3, 1000);
-  server.receive(frame(FrameType.ping, Flag.ack, 0, sent.payload));
-  callAt(5, 1500);
-  callAt(7, 2000);
-  expect(lags).toEqual([0, 900, 900, 0]);
+  server.receive(acknowledgement);
+  callAt(5, 1000);
+  server.receive(acknowledgement, acknowledgement);
+  callAt(7, 1000);
+  expect(lags).toEqual([0, 900, 400, 0]);
+  expect(server.advance(4200).said()).toEqual([expect.stringMatching(/^headers 3 .*grpc-status=4/)]);
 });

@@ -105,8 +105,8 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   start(endStream: boolean): void {
     const { handler, timeoutMs } = this.#request;
     const { connection, timers } = this.#config;
-    this.startedMs = connection.nowMs - connection.inputLag.msAt(connection.nowMs);
-    if (timeoutMs !== undefined) timers.schedule(this, connection.nowMs + timeoutMs);
+    this.startedMs = connection.nowMs - connection.inputLag.ms;
+    if (timeoutMs !== undefined) timers.schedule(this, this.startedMs + timeoutMs);
     try {
       if (handler.kind === "stream") {
         this.arrivedMs = connection.nowMs;

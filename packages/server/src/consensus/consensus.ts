@@ -18,6 +18,7 @@ import {
 import type { MembershipEffect, Outcome, Sender } from "@etcd-ts/store";
 import { OperationTimes } from "../metrics/operation-times.js";
 import type { Refusal } from "../refusal.js";
+import { requestTimeoutMs } from "../request-timeout.js";
 import { asProposal, boundProposalType, repeatType } from "../retries/peer-messages.js";
 import { Retries } from "../retries/retries.js";
 import { waitLimits } from "../scheduler/limits.js";
@@ -154,7 +155,7 @@ export class Consensus {
 
   /** Milliseconds a request may take. Source: etcd config.go ReqTimeout. */
   get requestTimeoutMs(): number {
-    return 5000 + 2 * this.electionTimeoutMs;
+    return requestTimeoutMs({ electionMs: this.electionTimeoutMs });
   }
 
   /** The time of the last tick at which no leader was known, or its first entry was not applied. */

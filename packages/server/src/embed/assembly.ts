@@ -98,5 +98,3 @@ function makeNetwork(env: Env, config: MemberConfig, identity: Identity, options
     removed: () => options.removed(),
   });
 }
-
-export { requestTimeoutMs };

@@ -3,7 +3,7 @@
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import type { Member } from "../member/member.js";
-import { requestTimeoutMs } from "./assembly.js";
+import { requestTimeoutMs } from "../request-timeout.js";
 import { type ClientAccess, ClientPorts } from "./client-ports.js";
 import type { MemberBackup } from "./continuous-backup.js";
 import { serveWhileLeaderless } from "./leaderless-ports.js";

@@ -90,6 +90,8 @@ export class Requests {
   readonly #ports: RequestPorts;
   readonly #longReads: LongReads;
   readonly #ranges: Overload;
+  /** Gets wait in no queue, so only their time in sockets counts. */
+  readonly #gets: Overload;
   /** Counts the reads that wait for their confirmation or for the disk. */
   readonly #waitingReads: ByteBudget;
   readonly #waitingWrites = new SlabAllocator(waitingSlabBytes);
@@ -103,6 +105,7 @@ export class Requests {
     const { scheduler, clock, metrics } = ports;
     this.#waitingReads = keptBytesBudget(clock);
     this.#ranges = new Overload("ranges", metrics);
+    this.#gets = new Overload("gets", metrics);
     this.#longReads = new LongReads(
       scheduler.queues.bulk,
       new FairQueue("long-reads", clock, metrics, ports.queueBytesMax),
@@ -157,6 +160,10 @@ export class Requests {
 
   /** `answer` is called at once, or when the read is confirmed. Refusals go to the requester. */
   read<Result>(requester: RequestContext, read: ShortRead<Result>): void {
+    if (this.#gets.concerns(requester)) {
+      if (this.#gets.refusesEarly(requester, 0)) return;
+      this.#gets.served(requester.arrivedMs);
+    }
     if (read.isSerializable) {
       this.#serializableAtMs = this.#ports.clock.now();
       this.#readSoon(requester, read);
@@ -187,8 +194,8 @@ export class Requests {
 
   /** A short range is left to the queues, because it ends in its first slice and may pass the long ones. */
   #refusesRangeEarly(requester: RequestContext, read: LongRead<unknown>): boolean {
-    const { arrivedMs, flow = memberFlow } = requester;
-    if (read.exceeds === undefined || this.#ranges.missedMsAt(arrivedMs) === 0) return false;
+    const { flow = memberFlow } = requester;
+    if (read.exceeds === undefined || !this.#ranges.concerns(requester)) return false;
     // The response must not tell a caller without permission how many keys there are.
     if (this.refusal(requester, read) !== undefined || !read.exceeds(longReads.overloadedUnits)) return false;
     return this.#ranges.refusesEarly(requester, this.#longReads.aheadOf(flow, this.#ports.scheduler.queues.reads));

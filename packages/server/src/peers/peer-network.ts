@@ -302,7 +302,11 @@ export class PeerNetwork implements PeerTransport {
 
   #serve(request: ServedRequest): void {
     // No member is a browser: a page that is shown on this machine must not promote a learner or write to the log.
-    if (request.headers["origin"] !== undefined) return request.respond(403, plainText, "not for web pages\n");
+    if (request.headers["origin"] !== undefined) {
+      const fields = { error: "it comes from a web page", status: 403, "remote-address": request.remoteAddress };
+      this.#options.env.logger.log("warn", "refused a request of a peer", fields);
+      return request.respond(403, plainText, "not for web pages\n");
+    }
     if (this.#options.env.compression !== undefined && announceRowStreams(request)) return;
     if (this.firstRoutes?.handle(request) === true || this.#transport.handle(request)) return;
     if (this.#routes?.handle(request) === true) return;

@@ -28,6 +28,16 @@ const burst = (member, flow, count, options) => Array.from({ length: count }, ()
 const results = (calls) => [...new Set(calls.map(({ result }) => result))];
 const count = (calls, result) => calls.filter((call) => call.result === result).length;
 
+function stall(times, stallMs, options) {
+  const member = new SimulatedMember(times);
+  const calls = offer(member, "busy", { perSecond: 0.6 * capacity, ms: 15_000, ...options });
+  offer(member, "light", { perSecond: 2, ms: 15_000 });
+  member.run(3000);
+  member.stalledUntilMs = member.nowMs + stallMs;
+  member.run(14_000);
+  return calls;
+}
+
 function goodput(member, fromMs, toMs) {
   const served = member.calls.filter(({ result, endedMs }) => result === "ok" && endedMs >= fromMs && endedMs < toMs);
   return served.length / ((toMs - fromMs) / 1000) / capacity;
@@ -110,15 +120,15 @@ describe.each([
     expect(results(calls)).toEqual(["ok"]);
   });
 
-  test.each([1000, 1900, 2000, 2500, 6000])("after a stall of %d ms", (stallMs) => {
-    const member = new SimulatedMember(times);
-    const calls = offer(member, "busy", { perSecond: 0.6 * capacity, ms: 15_000 });
-    offer(member, "light", { perSecond: 2, ms: 15_000 });
-    member.run(3000);
-    member.stalledUntilMs = member.nowMs + stallMs;
-    member.run(14_000);
+  test.each([1000, 1900, 2000, 2500])("after a stall of %d ms", (stallMs) => {
+    const calls = stall(times, stallMs);
     expect(count(calls, "refused")).toBe(0);
-    expect(count(calls, "ok")).toBeGreaterThan(2000);
+    expect(count(calls, "ok")).toBeGreaterThan(3500);
+  });
+
+  test("that would have succeeded, after a stall whose backlog is an overload", () => {
+    const withoutRule = stall(times, 6000, { timeoutMs: undefined, cancelMs: timeoutMs });
+    expect(count(stall(times, 6000), "ok")).toBeGreaterThanOrEqual(0.99 * count(withoutRule, "ok"));
   });
 
   test("when the round trip becomes long", () => {

@@ -69,12 +69,18 @@ export class Overload {
     return this.#missedMs;
   }
 
+  /** With false, `refusesEarly` need not be asked. That is the usual case. */
+  concerns(call: TimedCall): boolean {
+    return startOf(call) < call.arrivedMs || this.missedMsAt(call.arrivedMs) > 0;
+  }
+
   /**
    * Returns true if a call is refused on arrival. `ahead` calls would be served before it. Without any, it is refused only
    * if it has spent too long in its socket, because the member then needs its time for reading.
    */
   refusesEarly(call: TimedCall, ahead: number): boolean {
-    const { arrivedMs } = call;
+    const { arrivedMs, timeoutMs = Number.POSITIVE_INFINITY } = call;
+    if (arrivedMs - startOf(call) >= timeoutMs) this.missed(call, arrivedMs);
     if (ahead > 0)
       return this.#refuses(call, arrivedMs, arrivedMs + this.#msFor(ahead) - startOf(call), overload.waitShare);
     return this.#refuses(call, arrivedMs, arrivedMs - startOf(call), overload.unreadShare);
@@ -85,7 +91,7 @@ export class Overload {
     const elapsedMs = nowMs - startOf(call);
     const waitedMs = nowMs - queuedMs + call.arrivedMs - startOf(call);
     // A call that has lost its time elsewhere, as in an election, says nothing about this queue.
-    if (isLate(call, nowMs) && waitedMs >= elapsedMs * overload.blamedShare) this.missed(call, nowMs);
+    if (call.ended && waitedMs >= elapsedMs * overload.blamedShare) this.missed(call, nowMs);
     if (call.ended) return false;
     // Nothing could be served instead of the last call. A flow's only call has delayed nobody, so only this queue counts for it.
     if (others.all === 0) return true;
@@ -149,11 +155,6 @@ export class Overload {
     this.#untilMs = nowMs + this.#missedMs;
     this.#surplus = 0;
   }
-}
-
-/** Whether the caller has gone. The transport ends a call that has waited in its socket only later. */
-export function isLate(call: TimedCall, nowMs: number): boolean {
-  return call.ended || nowMs - startOf(call) >= (call.timeoutMs ?? Number.POSITIVE_INFINITY);
 }
 
 function startOf({ startedMs, arrivedMs }: TimedCall): number {

@@ -12,7 +12,7 @@ import { deadlineExceeded, type Refusal } from "../refusal.js";
 import { ApplyLimit } from "./apply-limit.js";
 import { type EarlierQueue, FairQueue, type Flow } from "./fair-queue.js";
 import { overload, writes } from "./limits.js";
-import { isLate, Overload, type TimedCall } from "./overload.js";
+import { Overload, type TimedCall } from "./overload.js";
 import { schedulerOf } from "./scheduler.js";
 import { WriteWindow } from "./write-window.js";
 
@@ -104,7 +104,7 @@ export class WriteQueue {
    * `earlier` counts the work in a queue that it must pass first.
    */
   refusesEarly(flow: Flow, call: TimedCall, earlier?: EarlierQueue): boolean {
-    if (this.overload.missedMsAt(call.arrivedMs) === 0) return false;
+    if (!this.overload.concerns(call)) return false;
     return this.overload.refusesEarly(call, this.#waiting.aheadOf(flow, earlier));
   }
 
@@ -149,7 +149,7 @@ export class WriteQueue {
 
   /** Finds out whether a write was applied after its caller had gone. Call this before the response. */
   applied({ proposedMs }: WriteTicket, call: TimedCall, appliedAtMs: number): void {
-    if (!isLate(call, appliedAtMs)) return;
+    if (!call.ended) return;
     // Without a backlog it is the disks or the links that are slow, and fewer writes would be no faster.
     if (this.#inFlightBytes < writes.expressBytesMax && this.#waiting.depth === 0) return;
     const hasQueued = proposedMs - call.arrivedMs >= (appliedAtMs - call.arrivedMs) * overload.blamedShare;
