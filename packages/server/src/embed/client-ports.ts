@@ -12,6 +12,7 @@ import {
   serverLimits,
   type TlsSource,
 } from "@etcd-ts/grpc";
+import type { AdminRoute } from "@etcd-ts/grpc/internal";
 import { ProgressWatch } from "../cluster-report/progress-watch.js";
 import { clusterSurvey } from "../cluster-report/survey.js";
 import type { MemberConfig, TracingConfig } from "../config/member-config.js";
@@ -72,6 +73,8 @@ export interface ClientAccess {
   /** Needed if one of the ports is secure. */
   readonly tls: TlsSource | undefined;
   readonly auditLines: LineWriter | undefined;
+  /** The route of `etcdctl recover`. */
+  readonly adminRoute?: AdminRoute;
 }
 
 export class ClientPorts {
@@ -91,7 +94,7 @@ export class ClientPorts {
   /** Loaded only when tracing is on; undefined when that has failed. */
   #spans: Promise<SpanExporter | undefined> | undefined;
 
-  constructor(env: Env, config: MemberConfig, member: Member, { ports, tls, auditLines }: ClientAccess) {
+  constructor(env: Env, config: MemberConfig, member: Member, { ports, tls, auditLines, adminRoute }: ClientAccess) {
     this.#env = env;
     this.#config = config;
     this.#member = member;
@@ -137,6 +140,7 @@ export class ClientPorts {
       config.clientTls.clientCertAuth && config.enableGrpcGateway && member.auth.isEnabled;
     this.#server = clientServer(env, config, pressure, {
       services,
+      adminRoute,
       parts: { ...parts, refusesCommonName, progress: (options) => this.#progress.view(options) },
       lastHour: () => JSON.stringify(member.lastHour.report(env.clock.now())),
       times: (revisions) => JSON.stringify(revisionTimes(member.journal, revisions, env.clock.wallTime())),
@@ -251,6 +255,7 @@ export class ClientPorts {
 
 interface ClientServerParts {
   readonly services: ServiceTable;
+  readonly adminRoute: AdminRoute | undefined;
   readonly parts: HandlerParts & Pick<AccessOptions, "refusesCommonName"> & Pick<ClientHandlerParts, "progress">;
   /** Returns the figures of the last hour as JSON, for the console. */
   readonly lastHour: () => string;
@@ -335,6 +340,7 @@ function clientServer(env: Env, config: MemberConfig, pressure: ClientPressure, 
   return new GrpcServer({
     services: new Map([...services, ...reflectionServices]),
     http: httpHandler(env, config, pressure, parts),
+    adminRoute: parts.adminRoute,
     limits,
     refusal,
     responseGate: pressure.responseGate,
