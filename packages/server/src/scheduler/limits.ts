@@ -115,7 +115,7 @@ export const overload = {
   unreadShare: 0.5,
   /** A queue, or the log, is blamed for a failed call that has spent this share in it. The write window then aims at it. */
   blamedShare: 0.25,
-  /** A call has failed in a stall, and not in an overload, if no call was served for this share. */
+  /** A call has failed in a stall, and not in an overload, if it overlaps a time of this length without a served call. */
   stalledShare: 0.5,
   /** A caller that has gone after this share has missed its deadline, since a client's timer begins before the member's. */
   sameDeadline: 0.9,

@@ -120,15 +120,10 @@ describe.each([
     expect(results(calls)).toEqual(["ok"]);
   });
 
-  test.each([1000, 1900, 2000, 2500])("after a stall of %d ms", (stallMs) => {
+  test.each([1000, 1900, 2000, 2500, 3000, 6000])("after a stall of %d ms", (stallMs) => {
     const calls = stall(times, stallMs);
     expect(count(calls, "refused")).toBe(0);
-    expect(count(calls, "ok")).toBeGreaterThan(3500);
-  });
-
-  test("that would have succeeded, after a stall whose backlog is an overload", () => {
-    const withoutRule = stall(times, 6000, { timeoutMs: undefined, cancelMs: timeoutMs });
-    expect(count(stall(times, 6000), "ok")).toBeGreaterThanOrEqual(0.99 * count(withoutRule, "ok"));
+    expect(count(calls, "timeout")).toBeLessThan((0.6 * capacity * stallMs) / 1000);
   });
 
   test("when the round trip becomes long", () => {

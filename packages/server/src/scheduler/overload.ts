@@ -120,7 +120,7 @@ export class Overload {
 
   /** The caller has gone before the call was served. Call this before `served`. */
   missed(call: TimedCall, nowMs: number): void {
-    // The backlog of a stall is served quickly, so refusals would only add to its failures.
+    // The backlog of a stall may clear by itself, and refusals would then only add to its failures. Later calls show whether it does.
     if (this.pausedShare(call, nowMs) >= overload.stalledShare) return;
     // A short deadline or an early cancellation says nothing about calls that wait for longer.
     const missedMs = Math.min(nowMs - startOf(call), call.timeoutMs ?? Number.POSITIVE_INFINITY);
@@ -129,7 +129,7 @@ export class Overload {
     this.#prolong(nowMs);
   }
 
-  /** The longest part of the call's life during which no call was served. */
+  /** The longest time without a served call that overlaps the call's life, as a share of that life. It may exceed 1. */
   pausedShare(call: TimedCall, nowMs: number): number {
     const startedMs = startOf(call);
     return nowMs <= startedMs ? 1 : this.#pauses.longestMs(startedMs, nowMs) / (nowMs - startedMs);

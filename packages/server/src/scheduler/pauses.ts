@@ -24,10 +24,9 @@ export class Pauses {
     pauses.push({ fromMs, toMs: nowMs });
   }
 
-  /** A pause that began before `sinceMs` counts from then on. The current pause counts too. */
+  /** A pause that ended after `sinceMs` counts in full, and so does the current one. */
   longestMs(sinceMs: number, nowMs: number): number {
-    let longestMs = nowMs - Math.max(this.#lastMs, sinceMs);
-    for (const { fromMs, toMs } of this.#pauses) longestMs = Math.max(longestMs, toMs - Math.max(fromMs, sinceMs));
-    return longestMs;
+    const pause = this.#pauses.find(({ toMs }) => toMs > sinceMs);
+    return Math.max(nowMs - this.#lastMs, pause === undefined ? 0 : pause.toMs - pause.fromMs);
   }
 }

@@ -205,7 +205,7 @@ export const guarantees: readonly Guarantee[] = [
     fault: "A majority of the volumes is lost",
     outcome: "refused",
     condition:
-      "No write succeeds until an operator does a [forced start](incidents/quorum.md) of a surviving member. That keeps only the writes which this member knows to be committed. A member saves that knowledge later than the writes themselves. So if the survivor has crashed too, it may drop the writes of its last second, although they are in its WAL.",
+      "No write succeeds until an operator runs [`etcdctl recover`](incidents/quorum.md). That keeps every write in the best surviving log, and uses no revision twice.",
     incidents: ["lose-quorum"],
     when: (now) => hasSpareVoter(now) && now.losses < lossesMax,
   },
