@@ -109,6 +109,36 @@ describe(`schemas with ${subject.name}`, () => {
     });
   });
 
+  // The run fails on an unhandled rejection.
+  it.each([
+    ["zod", z.string().refine(async (url) => isHttps(url))],
+    ["zod/mini", mini.string().check(mini.refine(async (url) => isHttps(url)))],
+    ["zod 3", z3.string().refine(async (url) => isHttps(url))],
+  ])(
+    "%s: an asynchronous check that throws makes a read invalid, and does not end the process",
+    async (name, schema) => {
+      const [prefix, invalid] = [`rejects/${name}/`, []];
+      const keys = etcd.keyspace(prefix, json(schema), { onInvalid: ({ key }) => invalid.push(key) });
+      await using view = await keys.view();
+      await view.waitFor((await etcd.keyspace(prefix).put("bad", '"bad"')).revision);
+      await expect(keys.get("bad")).rejects.toBeInstanceOf(InvalidValueError);
+      expect([view.size, invalid]).toEqual([0, [`${prefix}bad`]]);
+    },
+  );
+
+  it("a view checks the changes that have gathered all at once", async () => {
+    const checks = [];
+    const keys = etcd.keyspace("slow/", json(z.number().refine(() => new Promise((pass) => checks.push(pass)))));
+    await using view = await keys.view();
+    const raw = etcd.keyspace("slow/");
+    await raw.put("first", "0");
+    await expect.poll(() => checks.length).toBe(1);
+    for (let n = 1; n <= 20; n++) await raw.put(`key ${n}`, String(n));
+    checks[0](true);
+    await expect.poll(() => checks.length).toBeGreaterThan(2);
+    expect([...view]).toEqual([["first", 0]]);
+  });
+
   it("a check that hangs ends with the call's signal", async () => {
     const ending = new AbortController();
     const hang = () => new Promise(() => ending.abort(new Error("ended")));

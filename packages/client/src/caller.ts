@@ -1,7 +1,7 @@
 /** Makes the calls of all services: metadata, deadlines, retries, errors. */
 
 import { Buffer } from "node:buffer";
-import { EtcdError, kv, type Method, type Outcome, zeroByte } from "@etcd-ts/api";
+import { cluster, EtcdError, kv, type Method, type Outcome, zeroByte } from "@etcd-ts/api";
 import { createResponseHeader, type ResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import {
   GrpcError,
@@ -142,7 +142,7 @@ export class Caller {
     this.#options = options;
     this.transport = options.transport;
     this.clock = options.clock;
-    this.health = new MemberHealth(this.transport, this.clock, (connection) => this.probe(connection));
+    this.health = new MemberHealth(this.transport, this.clock, (connection) => this.#probe(connection));
     this.stalls = new StallCheck(this.health, this.clock);
     this.#positions = options.retryWrites === true ? new RetryPositions(this.clock) : undefined;
     this.#tokens = new Tokens({
@@ -302,22 +302,43 @@ export class Caller {
     return hedge(first, { ...request, maySend, judge: judgeAttempt });
   }
 
-  /** @internal A linearizable read, which a member cannot serve while it is cut off from the leader or applies no writes. */
-  probe(connection: Connection, key: Uint8Array = zeroByte, metadata: MetadataEntries = []): Promise<boolean> {
-    const request = { key, countOnly: true };
+  /**
+   * @internal A linearizable read, which a member cannot serve while it applies no writes. It lists the members, because no
+   * quota limits that call, and every user may make it.
+   */
+  isCurrent(connection: Connection, metadata: MetadataEntries = []): Promise<boolean> {
+    return this.#check(connection, cluster.memberList, { linearizable: true }, metadata).then(() => true, isServed);
+  }
+
+  /** A linearizable read, which a member cannot serve while it is cut off from the leader. */
+  #probe(connection: Connection): Promise<boolean> {
+    return this.#check(connection, kv.range, { key: zeroByte, countOnly: true }, []).then(
+      () => true,
+      // A permission or a quota may have refused the read before the member had to be current.
+      (error) => isServed(error) && this.isCurrent(connection),
+    );
+  }
+
+  async #check<Request, RequestInit, Response, ResponseInit>(
+    connection: Connection,
+    method: Method<Request, RequestInit, Response, ResponseInit>,
+    request: RequestInit,
+    metadata: MetadataEntries,
+  ): Promise<void> {
     const wire: UnaryRequest<void> = {
-      sizeBytes: kv.range.request.size(request),
-      write: (target, offset) => void kv.range.request.encode(request, target, offset),
+      sizeBytes: method.request.size(request),
+      write: (target, offset) => void method.request.encode(request, target, offset),
       decode: () => {},
     };
     const carried = this.#tokens.metadata;
     const options = { metadata: [...carried, requireLeaderEntry, ...metadata], timeoutMs: probeTimeoutMs };
-    const onError = (error: unknown): boolean => {
+    try {
+      await unary(connection, method.path, wire, options);
+    } catch (error) {
       // A program that only watches makes no other call that would replace an expired token.
       if (failureOf(error).error.reason === "invalidAuthToken") this.#tokens.renew(carried).catch(() => {});
-      return isServed(error);
-    };
-    return unary(connection, kv.range.path, wire, options).then(() => true, onError);
+      throw error;
+    }
   }
 
   /** Opens a stream on the next ready server. Rejects with `EtcdError` when there is none, or no token. */

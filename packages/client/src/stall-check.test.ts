@@ -1,7 +1,6 @@
-import { auth, errorSpecs, kv, watch } from "@etcd-ts/api";
+import { auth, cluster, errorSpecs, kv, watch } from "@etcd-ts/api";
 import { expect, onTestFinished, test } from "vitest";
 import { EtcdClient } from "./client.js";
-import { toText } from "./keys.js";
 import { FakeClock } from "./testing/fake-clock.js";
 import { ScriptedServer } from "./testing/scripted-server.js";
 
@@ -36,22 +35,27 @@ test.each([
   ["fail", { status: errorSpecs.timeout }],
 ])("a watch leaves a member that reports progress while its reads %s", async (_, read) => {
   const { members, streams, interruptions, run } = await watchAtFirst();
-  members[0].unary(kv.range, read);
-  members[1].unary(kv.range, served);
+  members[0].unary(cluster.memberList, read);
+  members[0].unary(kv.range, { status: errorSpecs.permissionDenied });
+  members[1].unary(cluster.memberList, served);
   await run(10_000);
   expect([interruptions, streams.map(({ length }) => length)]).toEqual([[7_000], [1, 1]]);
 });
 
-test("a healthy member gets one read of the watched key in five seconds, and the other gets none", async () => {
+test("a healthy member gets one read that no quota counts in five seconds, and the other gets none", async () => {
   const { members, interruptions, run } = await watchAtFirst();
-  const reads = members.map((member) => member.unary(kv.range, served));
+  const reads = members.map((member) => member.unary(cluster.memberList, served));
   await run(11_000);
-  expect([interruptions, reads.map((each) => each.map(({ key }) => toText(key)))]).toEqual([[], [["k", "k"], []]]);
+  expect([interruptions, reads.map((each) => each.map(({ linearizable }) => linearizable))]).toEqual([
+    [],
+    [[true, true], []],
+  ]);
 });
 
 test("a watch stays when all members are slow", async () => {
   const { members, clock, interruptions, run } = await watchAtFirst();
-  for (const member of members) member.handle(kv.range, (respond) => clock.setTimer(3_000, () => respond(served)));
+  for (const member of members)
+    member.handle(cluster.memberList, (respond) => clock.setTimer(3_000, () => respond(served)));
   await run(11_000);
   expect(interruptions).toEqual([]);
 });
@@ -59,14 +63,14 @@ test("a watch stays when all members are slow", async () => {
 test("a watch stays when its member failed a read only during an election", async () => {
   const { members, clock, interruptions, run } = await watchAtFirst();
   for (const member of members)
-    member.decide(kv.range, () => (clock.now() < 6_400 ? { status: errorSpecs.noLeader } : served));
+    member.decide(cluster.memberList, () => (clock.now() < 6_400 ? { status: errorSpecs.noLeader } : served));
   await run(11_000);
   expect(interruptions).toEqual([]);
 });
 
 test("a check replaces an expired token, so that the next one shows something", async () => {
   const { members, logins, run } = await watchAtFirst({ credentials: { username: "u", password: "p" } });
-  members[0].unary(kv.range, { status: errorSpecs.invalidAuthToken }, served);
+  members[0].unary(cluster.memberList, { status: errorSpecs.invalidAuthToken }, served);
   await run(11_000);
   expect(logins.flat()).toHaveLength(2);
 });

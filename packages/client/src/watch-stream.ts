@@ -216,11 +216,8 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
     });
   }
 
-  /** The probes read a watched key, so that they are not denied. */
   #isStalled(connection: Connection): boolean {
-    const [watcher] = this.#watchers.keys();
-    const probe = (member: Connection): Promise<boolean> =>
-      this.#caller.probe(member, watcher?.key, this.#options.metadata);
+    const probe = (member: Connection): Promise<boolean> => this.#caller.isCurrent(member, this.#options.metadata);
     return this.#caller.stalls.isStalled(connection, probe, progressMs);
   }
 

@@ -5,7 +5,7 @@ import { brand } from "@etcd-ts/api";
 import { warnOnce } from "../ignored-options.js";
 import { toBytes, toText } from "../keys.js";
 import { check, is, type Rule } from "../options.js";
-import { handled, isStandardSchema, parse, type StandardSchema } from "./standard-schema.js";
+import { handled, isStandardSchema, parse, parseLater, type StandardSchema } from "./standard-schema.js";
 
 /**
  * `decode` throws for bytes that are not a valid value. `get` then rejects with an `InvalidValueError`; loops skip the
@@ -20,6 +20,15 @@ export interface Codec<T, Input = T> {
   readonly transforms?: boolean;
   /** @internal `decode` may return a promise although its type shows none. The keyspace then waits for the value. */
   readonly hidesPromises?: boolean;
+}
+
+/** What to call instead of a codec's `decode` if the result is awaited. A codec that wraps that function is not bypassed. */
+const laterDecoders: WeakMap<object, (bytes: Uint8Array) => unknown> = new WeakMap();
+
+/** @internal Returns the value, or a promise of it. */
+export function decodeLater(codec: Codec<unknown, never>, bytes: Uint8Array): unknown {
+  const decode = laterDecoders.get(codec.decode);
+  return decode === undefined ? codec.decode(bytes) : decode(bytes);
 }
 
 /** A stored value that the keyspace's codec cannot decode. `cause` is what the codec threw. */
@@ -72,7 +81,9 @@ export function json<T>(validate?: (value: unknown) => T): Codec<T>;
 export function json(given?: StandardSchema | ((value: unknown) => unknown)): Codec<unknown> {
   if (isStandardSchema(given)) {
     const hidesPromises = !("async" in given && given.async === true);
-    return { ...json((value) => parse(given, value)), transforms: true, hidesPromises };
+    const codec = json((value) => parse(given, value));
+    laterDecoders.set(codec.decode, json((value) => parseLater(given, value)).decode);
+    return { ...codec, transforms: true, hidesPromises };
   }
   // Plain JavaScript callers may pass null for no validator.
   const validate = given ?? undefined;

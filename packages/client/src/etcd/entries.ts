@@ -6,7 +6,7 @@ import { bounded, type Wait } from "../bounds.js";
 import { toText } from "../keys.js";
 import { check, is } from "../options.js";
 import type { ClientClock } from "../transport.js";
-import { type Codec, InvalidValueError } from "./codec.js";
+import { type Codec, decodeLater, InvalidValueError } from "./codec.js";
 
 /** A key with its value, as it was read or written. In JSON, its `lease` is a decimal string. */
 export interface Entry<T> {
@@ -103,7 +103,7 @@ export class Entries<T> {
     const keep = (value: unknown): undefined => void this.#prepared.set(kv, { value: value as T });
     const fail = (cause: unknown): undefined => void this.#prepared.set(kv, { cause });
     try {
-      const value = this.#codec.decode(kv.value);
+      const value = decodeLater(this.#codec, kv.value);
       return types.isPromise(value) ? value.then(keep, fail) : keep(value);
     } catch (cause) {
       return fail(cause);

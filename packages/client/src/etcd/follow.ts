@@ -9,7 +9,7 @@ import { toText } from "../keys.js";
 import { backOff, isTemporary, throwIfOver } from "../persist.js";
 import type { LoopCall } from "../whole-call.js";
 import { type Entries, pairsPutBy } from "./entries.js";
-import { persistentPages } from "./reads.js";
+import { persistentPages, responseBatches } from "./reads.js";
 
 /** The values of a keyspace by key, as they were at a revision. */
 export interface FollowedState<V> {
@@ -121,7 +121,8 @@ async function* followStream<V>(
   for (const name of seen.keys()) if (!values.has(name)) seen.delete(name);
   yield { values: new Map(values), revision };
   let [shown, latest] = [revision, revision];
-  for await (const { events } of watcher) {
+  for await (const batch of responseBatches(watcher)) {
+    const events = batch.flatMap((response) => response.events);
     await prepare?.(pairsPutBy(events), range);
     for (const { type, kv } of events) {
       if (kv === undefined || kv.modRevision <= revision) continue;

@@ -11,6 +11,7 @@ import { type PageOptions, readPages } from "../kv.js";
 import { op } from "../ops.js";
 import { backOff, isTemporary, persistently } from "../persist.js";
 import type { WatchOptions } from "../watch.js";
+import type { Watcher, WatchResponse } from "../watcher.js";
 
 /** Source: etcd's default of --max-txn-ops. */
 const txnOpsMax = 128;
@@ -47,6 +48,18 @@ export function persistentPages(
   return readPages(key, options, (start, page) =>
     persistently(client, options.signal, () => client.kv.get(start, page)),
   );
+}
+
+/** Each response with those that wait behind it, so that a schema's asynchronous checks of all can run at once. */
+export async function* responseBatches(watcher: Watcher): AsyncGenerator<readonly WatchResponse[], void, undefined> {
+  for await (const first of watcher) {
+    const batch = [first];
+    for (let left = watcher.waiting; left > 0; left--) {
+      const next = await watcher.next();
+      if (next.done !== true) batch.push(next.value);
+    }
+    yield batch;
+  }
 }
 
 /**

@@ -35,11 +35,33 @@ export function parse(schema: StandardSchema, value: unknown): unknown {
 }
 
 /**
+ * As `parse`, for a caller that can wait. zod's `validate` first tries an asynchronous check synchronously, and drops its
+ * promise. If that rejects, the process ends, so one bad stored value would stop every program that reads it.
+ */
+export function parseLater(schema: StandardSchema, value: unknown): unknown {
+  if (!isZod(schema) || schema.safeParseAsync === undefined) return parse(schema, value);
+  const result = schema.safeParseAsync(value);
+  return handled(result.then(({ data, error }) => outputOf(error === undefined ? { value: data } : error)));
+}
+
+/** The public methods of zod's schemas that `json` uses. */
+interface ZodSchema extends StandardSchema {
+  safeParse?(value: unknown): unknown;
+  safeParseAsync?(
+    value: unknown,
+  ): Promise<{ readonly data?: unknown; readonly error?: { readonly issues: readonly Issue[] } }>;
+}
+
+function isZod(schema: StandardSchema): schema is ZodSchema {
+  return "vendor" in schema["~standard"] && schema["~standard"].vendor === "zod";
+}
+
+/**
  * When a check of a synchronous schema throws, zod's `validate` returns a rejected promise, as if the schema were asynchronous.
  * Its `safeParse` throws the check's error instead, and has an error of its own for an asynchronous check.
  */
-function throwWhatZodHasCaught(schema: StandardSchema & { safeParse?(value: unknown): unknown }, value: unknown): void {
-  if (!("vendor" in schema["~standard"]) || schema["~standard"].vendor !== "zod") return;
+function throwWhatZodHasCaught(schema: StandardSchema, value: unknown): void {
+  if (!isZod(schema)) return;
   try {
     schema.safeParse?.(value);
   } catch (error) {

@@ -14,11 +14,11 @@ import type { EtcdClient } from "../client.js";
 import { canceledError, closedError } from "../errors.js";
 import { check, checkOptions, is, lenientCallRules } from "../options.js";
 import { backOff, boundedInScope, isTemporary } from "../persist.js";
-import type { Watcher } from "../watcher.js";
+import type { Watcher, WatchResponse } from "../watcher.js";
 import { sharedMetadata } from "../whole-call.js";
 import { type Change, type Entries, pairsPutBy } from "./entries.js";
 import { needsNewRead } from "./follow.js";
-import { persistentPages } from "./reads.js";
+import { persistentPages, responseBatches } from "./reads.js";
 import { RevisionWaits } from "./revision-waits.js";
 import { ViewListeners } from "./view-listeners.js";
 import { ViewState } from "./view-state.js";
@@ -248,18 +248,24 @@ class WatchedView<T> implements View<T> {
       this.#advance(readRevision, difference);
       onRead();
       void this.#confirm(round);
-      for await (const { header, events } of watcher) {
-        await this.#entries.prepare(pairsPutBy(events), range);
-        round.signal.throwIfAborted();
-        const later = events.filter(({ kv }) => (kv?.modRevision ?? 0) > this.#readRevision);
-        // The header of a response with events can be ahead of them.
-        const revision = events.at(-1)?.kv?.modRevision ?? header.revision;
-        this.#advance(Math.max(this.#revision, revision), this.#state.apply(later));
+      for await (const batch of responseBatches(watcher)) {
+        await this.#entries.prepare(pairsPutBy(batch.flatMap(({ events }) => events)), range);
+        for (const response of batch) {
+          round.signal.throwIfAborted();
+          this.#apply(response);
+        }
       }
     } finally {
       this.#watcher = undefined;
       this.#responseCountAtLoss = this.#client.responseCount;
     }
+  }
+
+  #apply({ header, events }: WatchResponse): void {
+    const later = events.filter(({ kv }) => (kv?.modRevision ?? 0) > this.#readRevision);
+    // The header of a response with events can be ahead of them.
+    const revision = events.at(-1)?.kv?.modRevision ?? header.revision;
+    this.#advance(Math.max(this.#revision, revision), this.#state.apply(later));
   }
 
   #requestProgress(): void {
