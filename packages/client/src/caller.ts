@@ -28,7 +28,7 @@ import {
   usualTimeoutMs,
 } from "./retry.js";
 import { keyHeader, RetryPositions } from "./retry-positions.js";
-import { StallCheck } from "./stall-check.js";
+import { type ReadKind, StallCheck } from "./stall-check.js";
 import { hasFixedAuthRevision, Tokens } from "./tokens.js";
 import { isTraced, traced, tracedStream } from "./tracing.js";
 import type { CallReceiver, CancelSignal, ClientClock, Connection, ConnectionCall, Transport } from "./transport.js";
@@ -304,10 +304,10 @@ export class Caller {
 
   /**
    * @internal A linearizable read, which a member cannot serve while it applies no writes. It lists the members, because no
-   * quota limits that call, and every user may make it.
+   * quota limits that call, and every user may make it. Without `linearizable`, it shows only that the member responds.
    */
-  isCurrent(connection: Connection, metadata: MetadataEntries = []): Promise<boolean> {
-    return this.#check(connection, cluster.memberList, { linearizable: true }, metadata).then(() => true, isServed);
+  servesRead(connection: Connection, { linearizable }: ReadKind, metadata: MetadataEntries = []): Promise<boolean> {
+    return this.#check(connection, cluster.memberList, { linearizable }, metadata).then(() => true, isServed);
   }
 
   /** A linearizable read, which a member cannot serve while it is cut off from the leader. */
@@ -315,7 +315,7 @@ export class Caller {
     return this.#check(connection, kv.range, { key: zeroByte, countOnly: true }, []).then(
       () => true,
       // A permission or a quota may have refused the read before the member had to be current.
-      (error) => isServed(error) && this.isCurrent(connection),
+      (error) => isServed(error) && this.servesRead(connection, { linearizable: true }),
     );
   }
 

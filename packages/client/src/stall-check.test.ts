@@ -35,7 +35,7 @@ test.each([
   ["fail", { status: errorSpecs.timeout }],
 ])("a watch leaves a member that reports progress while its reads %s", async (_, read) => {
   const { members, streams, interruptions, run } = await watchAtFirst();
-  members[0].unary(cluster.memberList, read);
+  members[0].decide(cluster.memberList, ({ linearizable }) => (linearizable ? read : served));
   members[0].unary(kv.range, { status: errorSpecs.permissionDenied });
   members[1].unary(cluster.memberList, served);
   await run(10_000);
@@ -50,6 +50,14 @@ test("a healthy member gets one read that no quota counts in five seconds, and t
     [],
     [[true, true], []],
   ]);
+});
+
+test("a watch stays on a slow link, where every response of its member is late", async () => {
+  const { members, clock, interruptions, run } = await watchAtFirst();
+  members[0].handle(cluster.memberList, (respond) => clock.setTimer(2_500, () => respond(served)));
+  members[1].unary(cluster.memberList, served);
+  await run(16_000);
+  expect(interruptions).toEqual([]);
 });
 
 test("a watch stays when all members are slow", async () => {

@@ -3,14 +3,22 @@
  * progress of a watch as usual, so only a linearizable read shows that it is behind.
  *
  * A member counts as stalled only if another member serves a read that was sent later. A cluster that is slow as a whole
- * therefore keeps its watches where they are.
+ * therefore keeps its watches where they are. The member must also respond to a later call that needs no current state, because
+ * on a slow link its response to the read may only be waiting behind the watch's events.
  */
 
-import { type MemberHealth, type Probe, silenceMsMax } from "./member-health.js";
+import { type MemberHealth, silenceMsMax } from "./member-health.js";
 import type { ClientClock, Connection } from "./transport.js";
 
 /** After an election all members serve their reads at about the same time, so the other member must be this much faster. */
 const marginMs = silenceMsMax / 4;
+
+export interface ReadKind {
+  readonly linearizable: boolean;
+}
+
+/** Resolves with whether the member has served the read. Never rejects. */
+type Probe = (connection: Connection, kind: ReadKind) => Promise<boolean>;
 
 /** One check of one member. */
 interface Check {
@@ -39,7 +47,7 @@ export class StallCheck {
     if (now - check.otherServedAtMs >= marginMs) return true;
     if (check.own === "unserved") {
       check.own = "pending";
-      void probe(connection).then((isServed) => {
+      void probe(connection, { linearizable: true }).then((isServed) => {
         check.own = isServed ? "served" : "unserved";
       });
     }
@@ -47,9 +55,11 @@ export class StallCheck {
     const other = isOverdue ? this.#health.pickOther([connection]) : undefined;
     if (other === undefined) return false;
     check.isCompared = true;
-    void probe(other).then((isServed) => {
-      if (isServed) check.otherServedAtMs = this.#clock.now();
-    });
+    void Promise.all([probe(other, { linearizable: true }), probe(connection, { linearizable: false })]).then(
+      (served) => {
+        if (!served.includes(false)) check.otherServedAtMs = this.#clock.now();
+      },
+    );
     return false;
   }
 

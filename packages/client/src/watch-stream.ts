@@ -24,6 +24,7 @@ import { Code, CompactedError, closedError, errorOfText, UnreachableError } from
 import { HistoryChangedError } from "./history-check.js";
 import { silenceMsMax } from "./member-health.js";
 import { isHalt, isTransient } from "./retry.js";
+import type { ReadKind } from "./stall-check.js";
 import type { Connection, ConnectionCall, Timer } from "./transport.js";
 import type { Watcher, WatcherHost } from "./watcher.js";
 
@@ -217,7 +218,8 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
   }
 
   #isStalled(connection: Connection): boolean {
-    const probe = (member: Connection): Promise<boolean> => this.#caller.isCurrent(member, this.#options.metadata);
+    const probe = (member: Connection, kind: ReadKind): Promise<boolean> =>
+      this.#caller.servesRead(member, kind, this.#options.metadata);
     return this.#caller.stalls.isStalled(connection, probe, progressMs);
   }
 

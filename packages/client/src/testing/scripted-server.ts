@@ -61,11 +61,12 @@ export class ScriptedServer {
   /** Ends each call with the status that `decide` returns, or responds. Gives the time of each call. */
   decide<Request, RequestInit, Response, ResponseInit>(
     method: Method<Request, RequestInit, Response, ResponseInit>,
-    decide: (request: Request, index: number) => ResponseInit | { readonly status: Status },
+    decide: (request: Request, index: number) => ResponseInit | { readonly status: Status } | "never",
   ): number[] {
     const times: number[] = [];
     const handle = (call: ServerCall, bytes: Uint8Array): void => {
       const response = decide(method.request.decode(bytes.slice()), times.push(this.clock.now()) - 1);
+      if (response === "never") return;
       if (isStatus(response)) call.end(response.status);
       else respond(call, method.response, response);
     };

@@ -36,7 +36,7 @@ export interface TlsAcceptorOptions {
   readonly protocols?: readonly string[] | (() => readonly string[]);
   /** @internal Whether a protocol is withheld on purpose. Handshakes that fail for that are not reported. */
   readonly isRefusing?: () => boolean;
-  /** Handshakes under way. Default 512. */
+  /** Handshakes under way. Default 512, or more if there is room for more connections. */
   readonly handshakesMax?: number | undefined;
   /** @internal How many more connections may wait for their handshake to begin. Default: none. */
   readonly waitingMax?: () => number;
@@ -60,7 +60,7 @@ export class TlsAcceptor {
   readonly #source: TlsSource;
   #current: TlsOptions;
   readonly #guard: TlsGuard | undefined;
-  readonly #handshakesMax: number;
+  readonly #handshakesMax: () => number;
   readonly #handshakeTimeoutMs: number;
   readonly #onSecure: (socket: TLSSocket) => void;
   readonly #onPlain: ((socket: Socket) => void) | undefined;
@@ -83,7 +83,9 @@ export class TlsAcceptor {
     this.#source = typeof tls === "function" ? tls : () => tls;
     this.#current = this.#source();
     this.#guard = options.guard;
-    this.#handshakesMax = options.handshakesMax ?? 512;
+    const { handshakesMax, waitingMax = () => 0 } = options;
+    // A busy client that opens many connections at once is slow to finish each handshake.
+    this.#handshakesMax = () => handshakesMax ?? Math.max(512, waitingMax() - this.#queued.size);
     this.#handshakeTimeoutMs = options.handshakeTimeoutMs ?? 10_000;
     this.#onSecure = onSecure;
     this.#onPlain = options.onPlain;
@@ -91,7 +93,7 @@ export class TlsAcceptor {
     this.#queue = new HandshakeQueue({
       now: () => performance.now(),
       defer: (callback) => void setImmediate(callback),
-      waitingMax: options.waitingMax ?? (() => 0),
+      waitingMax,
     });
     this.#server = createServer({
       ...(options.protocols && alpnOptions(options.protocols)),
@@ -173,7 +175,7 @@ export class TlsAcceptor {
   #count(socket: Socket, stage: Map<string, Socket>): void {
     if (socket.remotePort === undefined) return;
     const client = nameOf(socket);
-    if (this.#silent.size + this.#heard.size >= this.#handshakesMax) {
+    if (this.#silent.size + this.#heard.size >= this.#handshakesMax()) {
       const [oldest] = this.#silent.size > 0 ? this.#silent : this.#heard;
       this.#forget(oldest?.[0] ?? "");
       this.#onLimit?.("tls-handshakes", oldest?.[1].remoteAddress ?? "");

@@ -25,13 +25,16 @@ const growthShareMax = 1 / 16;
 const delayMsMax = 120_000;
 /** A long read or a full disk can hold up a compaction, and must not hold up a defragmentation for ever. */
 const finishMsMax = 60_000;
+/** Half of etcdctl's default timeout, so that a stuck watcher does not make a physical compaction or a defragmentation fail. */
+const awaitedMsMax = 2500;
 
 /** The compactions from when one is accepted until none is left. */
 interface Compactions {
   readonly beganMs: number;
   readonly dataBytes: number;
   hasWaited: boolean;
-  isAwaited: boolean;
+  /** Since when a client has waited for their end. */
+  awaitedSinceMs: number | undefined;
   readonly whenEnded: (() => void)[];
 }
 
@@ -49,7 +52,8 @@ export class CompactionDelay {
     const nowMs = clock.now();
     const dataBytes = this.#ports.dataBytes();
     const compactions = this.#current();
-    if (compactions.isAwaited || dataBytes < dataBytesMin || clock.isShortOfCpu?.() !== true) return false;
+    if (compactions.awaitedSinceMs !== undefined || dataBytes < dataBytesMin || clock.isShortOfCpu?.() !== true)
+      return false;
     const growthMax = compactions.dataBytes * growthShareMax * (1 - (nowMs - compactions.beganMs) / delayMsMax);
     if (growthMax <= 0 || dataBytes - compactions.dataBytes >= growthMax || !hasRoomFor(2 * growthMax)) return false;
     if (!compactions.hasWaited) logger.log("info", "the compaction waits while the member is short of CPU time");
@@ -60,22 +64,24 @@ export class CompactionDelay {
   /** To be called while watchers need the rows. The writers may use half of the room that was left, and no more. */
   mayWaitForWatchers(): boolean {
     const compactions = this.#current();
+    const nowMs = this.#ports.clock.now();
+    if (nowMs - (compactions.awaitedSinceMs ?? nowMs) >= awaitedMsMax) return false;
     const growthBytes = this.#ports.dataBytes() - compactions.dataBytes;
     if (growthBytes > 0 && !this.#ports.hasRoomFor(growthBytes)) return false;
     compactions.hasWaited = true;
     return true;
   }
 
-  /** A client waits for the end of the compactions under way, so they wait no more. */
+  /** A client waits for the end of the compactions under way, so they wait no more for CPU time, and only briefly for watchers. */
   awaited(): void {
-    this.#current().isAwaited = true;
+    this.#current().awaitedSinceMs ??= this.#ports.clock.now();
   }
 
   /** The same for a defragmentation. If they have waited, the result resolves when they have ended, or after a minute. */
   finish(): Promise<void> | undefined {
     const compactions = this.#compactions;
     if (compactions === undefined) return undefined;
-    compactions.isAwaited = true;
+    this.awaited();
     if (!compactions.hasWaited) return undefined;
     return new Promise((resolve) => {
       const timer = this.#ports.clock.setTimer(finishMsMax, resolve);
@@ -94,7 +100,7 @@ export class CompactionDelay {
       beganMs: clock.now(),
       dataBytes: dataBytes(),
       hasWaited: false,
-      isAwaited: false,
+      awaitedSinceMs: undefined,
       whenEnded: [],
     };
     return this.#compactions;

@@ -103,6 +103,15 @@ test("a watcher whose stream was full gets the small revisions that follow", asy
   expect(watcher.read()).toEqual({ events: 9, previous: 9, compacted: 0 });
 });
 
+test("a stuck watcher delays a physical compaction for less than etcdctl's timeout", async () => {
+  const { clock, mvcc, work } = setUpCompacted();
+  work.compact(true);
+  await clock.advance(2400);
+  expect(mvcc.counts.compactedRows).toBe(0);
+  await clock.advance(200);
+  expect(mvcc.counts.compactions).toBe(1);
+});
+
 test("the wait ends a request timeout after the watcher fell behind, and the watcher is cancelled", async () => {
   const { clock, mvcc, write, compact, watch } = setUp();
   const watcher = watch();

@@ -119,6 +119,8 @@ export const overload = {
   stalledShare: 0.5,
   /** A caller that has gone after this share has missed its deadline, since a client's timer begins before the member's. */
   sameDeadline: 0.9,
+  /** Two failed calls start an overload if they began at least `waitShare` and at most so many deadlines apart. */
+  seriesDeadlines: 2,
   /** The rate of a queue is measured over the missed deadline, and at least over this time. */
   rateSpanMsMin: 1000,
   /** It bounds the memory of the refusals that wait to be sent. */

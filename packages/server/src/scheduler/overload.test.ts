@@ -120,6 +120,29 @@ describe.each([
     expect(results(calls)).toEqual(["ok"]);
   });
 
+  test.each([
+    ["has missed its deadline", { timeoutMs }],
+    ["was cancelled", { cancelMs: 2200 }],
+  ])("of a burst that follows one which %s", (_, options) => {
+    const member = new SimulatedMember(times);
+    offer(member, "other", { perSecond: 0.9 * capacity, ms: 1000 });
+    member.run(1100);
+    const first = burst(member, "other", 3000, options);
+    member.run(2700);
+    const calls = burst(member, "import", 700, { timeoutMs });
+    member.run(3000);
+    expect([results(first), results(calls)]).toEqual([["ok", "timeout"], ["ok"]]);
+  });
+
+  test("of a burst after another client has kept cancelling its calls", () => {
+    const member = new SimulatedMember(times);
+    offer(member, "other", { perSecond: 2 * capacity, ms: 6000, timeoutMs: undefined, cancelMs: 2200 });
+    member.run(8700);
+    const calls = burst(member, "import", 700, { timeoutMs });
+    member.run(3000);
+    expect(results(calls)).toEqual(["ok"]);
+  });
+
   test.each([1000, 1900, 2000, 2500, 3000, 6000])("after a stall of %d ms", (stallMs) => {
     const calls = stall(times, stallMs);
     expect(count(calls, "refused")).toBe(0);

@@ -1,6 +1,6 @@
 /**
  * The overload rule for one kind of call. A queue that gets more calls than it can serve begins each of them too late: the work
- * is done, and the caller has gone. So once a call has waited out its deadline, calls with no more time than that must begin
+ * is done, and the caller has gone. So once calls keep waiting out their deadline, calls with no more time than that must begin
  * within a third of theirs, or are refused. docs/internals/scheduling.md has the reasons.
  *
  * Nothing is refused before a call has failed, and a call without a deadline is never refused.
@@ -50,6 +50,8 @@ export class Overload {
   #untilMs = 0;
   /** The calls that were refused since `#untilMs` was set, less those that were served. */
   #surplus = 0;
+  /** The first of the calls that have lately failed outside an overload. */
+  #firstMiss: { readonly startedMs: number; readonly timeoutMs: number } | undefined;
   /** The calls that were served since a time. The older half is forgotten whenever they span a whole deadline. */
   readonly #recent = { count: 0, sinceMs: 0, untilMs: 0 };
 
@@ -120,13 +122,29 @@ export class Overload {
 
   /** The caller has gone before the call was served. Call this before `served`. */
   missed(call: TimedCall, nowMs: number): void {
+    const { timeoutMs } = call;
+    const startedMs = startOf(call);
+    // A cancellation says nothing about the calls that wait until their deadline.
+    if (timeoutMs === undefined || nowMs - startedMs < timeoutMs * overload.sameDeadline) return;
     // The backlog of a stall may clear by itself, and refusals would then only add to its failures. Later calls show whether it does.
     if (this.pausedShare(call, nowMs) >= overload.stalledShare) return;
-    // A short deadline or an early cancellation says nothing about calls that wait for longer.
-    const missedMs = Math.min(nowMs - startOf(call), call.timeoutMs ?? Number.POSITIVE_INFINITY);
-    if (missedMs < this.missedMsAt(nowMs) * overload.sameDeadline) return;
-    this.#missedMs = Math.max(this.#missedMs, missedMs);
+    const missedMs = this.missedMsAt(nowMs);
+    // A short deadline says nothing about calls that wait for longer.
+    if (timeoutMs < missedMs * overload.sameDeadline) return;
+    if (missedMs < timeoutMs * overload.sameDeadline && !this.#failsAgain(startedMs, timeoutMs)) return;
+    this.#missedMs = Math.max(missedMs, timeoutMs);
     this.#prolong(nowMs);
+  }
+
+  /** Whether a call that began clearly earlier has failed too. One burst is over by the time that its calls fail. */
+  #failsAgain(startedMs: number, timeoutMs: number): boolean {
+    const first = this.#firstMiss;
+    const isOver = first === undefined || startedMs - first.startedMs > overload.seriesDeadlines * first.timeoutMs;
+    if (isOver || first.timeoutMs < timeoutMs * overload.sameDeadline) {
+      this.#firstMiss = { startedMs, timeoutMs };
+      return false;
+    }
+    return startedMs - first.startedMs >= timeoutMs * overload.waitShare;
   }
 
   /** The longest time without a served call that overlaps the call's life, as a share of that life. It may exceed 1. */
