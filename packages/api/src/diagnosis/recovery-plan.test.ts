@@ -119,3 +119,9 @@ test.each([
   expect(commands.includes("etcdctl --endpoints=http://c2 recover --lost=m3,m4,m5 --apply")).toBe(isPrinted);
   expect(commands.join().includes("--force-new-cluster")).toBe(!isPrinted);
 });
+
+test("a survivor that is known to have the route needs no forced start, although its view lacks the release", () => {
+  const state = reportOf(earlier("1"));
+  const context = { state, words: diagnosisWords, hasRecoveryRoute: () => true };
+  expect(JSON.stringify(remedyFor(findingsIn(state, undefined)[0], context))).toContain("recover --lost=");
+});

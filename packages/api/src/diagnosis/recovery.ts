@@ -45,7 +45,7 @@ function recoverySteps(context: RemedyContext): readonly Step[] {
     (member) => member.isLearner && member.probe.kind !== "unstarted" && !isUp(state, member) && !isWaiting(member),
   );
   const starts = silent.length > 0 ? [{ text: words.startLearners(namesOf(silent)), commands: [] }] : [];
-  const sources = candidates.filter(hasRecoveryRoute);
+  const sources = candidates.filter((each) => hasRecoveryRoute(each) || context.hasRecoveryRoute?.(each));
   if (sources.length > 0) return [...starts, recoverStep(context, sources)];
   // A chosen voter is left out, because the forced start uses its files.
   const kept = state.members.filter((member) => member.isLearner || (member !== best && isUp(state, member)));

@@ -18,6 +18,8 @@ export interface RemedyContext {
   readonly tools?: { etcdctl(endpoints: string): string; readonly curl: string };
   /** How a member was started, if that is known. */
   readonly commandLineOf?: (member: ReportedMember) => CommandLine | undefined;
+  /** Whether a member is known to have the route of `etcdctl recover`, although its view may not show its release. */
+  readonly hasRecoveryRoute?: (member: ReportedMember) => boolean;
 }
 
 export interface CommandLine {

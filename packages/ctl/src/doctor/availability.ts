@@ -127,6 +127,11 @@ function noMember(survey: Survey, context: RemedyContext): CheckResult {
     const steps = waitingAdvice(survey).map((text) => ({ text, commands: [] }));
     return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, ...steps);
   }
+  if (given.some(({ deniesRecovery }) => deniesRecovery)) {
+    const text =
+      "A member is running, but this port gives its state only to a user with the root role. Run doctor again with --user=root, or with the member's --listen-client-http-urls as --endpoints.";
+    return result("quorum", "critical", `No member gives its state. ${errors.join("; ")}.`, { text, commands: [] });
+  }
   if (given.some(isCertificateRefused)) {
     const text =
       "An endpoint accepts connections, but the TLS handshake fails, which usually means that a certificate is refused. Check --cacert, --cert and --key, the names in --endpoints, and whether a certificate has expired (docs/incidents/connections.md).";

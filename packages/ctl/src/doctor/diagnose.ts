@@ -35,6 +35,7 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
     ),
     tools: toolsOf(invocation, survey, { isAuthEnabled }),
     commandLineOf: ({ id }) => commandLineIn(probes.get(id)?.arguments),
+    hasRecoveryRoute: ({ id }) => probes.get(id)?.deniesRecovery === true,
   };
   const availability = checkAvailability(survey, context);
   const condition =

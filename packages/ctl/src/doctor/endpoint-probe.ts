@@ -50,6 +50,8 @@ export interface EndpointProbe {
   readonly alarms?: readonly Alarm[] | undefined;
   /** It refused a request for lack of valid credentials. */
   readonly wantsCredentials?: boolean;
+  /** It has the route of `etcdctl recover`, which has refused these credentials. */
+  readonly deniesRecovery?: boolean;
 }
 
 type Parts = Omit<EndpointProbe, "endpoint">;

@@ -20,6 +20,7 @@ import {
 } from "@etcd-ts/api/internal";
 import type { Connected } from "../context.js";
 import { type EndpointProbe, membersAtPeerPort, probeEndpoint } from "./endpoint-probe.js";
+import { withRecoverySurvey } from "./grpc-only.js";
 
 export interface Survey {
   readonly state: ClusterState;
@@ -88,7 +89,13 @@ function isUnsettled(state: ClusterState): boolean {
 
 async function surveyOnce(connected: Connected): Promise<Survey> {
   const probeAll = (endpoints: readonly string[]): Promise<EndpointProbe[]> =>
-    Promise.all(endpoints.map((endpoint) => probeEndpoint(endpoint, connected).then(withIdentity)));
+    Promise.all(
+      endpoints.map((endpoint) =>
+        probeEndpoint(endpoint, connected)
+          .then((probe) => withRecoverySurvey(probe, connected))
+          .then(withIdentity),
+      ),
+    );
   const given = await withMemberLists(await probeAll(connected.endpoints), connected);
   // Peer ports log every client that they refuse, so they are asked only if the user has named one.
   const usesPeerPorts = given.some(({ isPeerPort }) => isPeerPort);

@@ -1,0 +1,59 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { diagnosisWords } from "@etcd-ts/api/internal";
+import { expect, onTestFinished, test } from "vitest";
+import { checkAvailability } from "../doctor/availability.js";
+import { surveyCluster } from "../doctor/survey.js";
+
+const down = (id) => ({
+  ...{ id, name: `m${id}`, peerUrls: [`http://p${id}`], clientUrls: [], isLearner: false },
+  probe: { kind: "failed", error: "" },
+});
+
+function up(id, more = {}) {
+  const raft = { term: 2, leader: "0", committedIndex: 9, appliedIndex: 9, revision: 5, connected: [], alarms: [] };
+  const log = { lastIndex: 9, lastTerm: 2, leaderlessTimeouts: 10 };
+  const view = { id, memberIds: ["1", "2", "3", "4"], ...raft, log, ...more };
+  return { ...down(id), probe: { kind: "responded", view } };
+}
+
+const surveyOf = (members, clusterId = "10") => ({
+  ...{ kind: "survey", learnersMax: 1, leaseCount: 0 },
+  report: { clusterId, servedBy: members[0].id, alarms: [], members },
+});
+
+/** A port that serves only the route. It drops a request for which `respond` returns nothing. */
+async function portWith(respond) {
+  const server = createServer(async (request, response) => {
+    const body =
+      request.url === "/recovery" && respond(JSON.parse((await request.toArray()).join("")), request.headers);
+    if (body) response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(body));
+    else response.destroy();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  return `http://127.0.0.1:${server.address().port}`;
+}
+
+function connectedTo(endpoints, more = {}) {
+  const clientOf = () => {
+    throw new Error("gRPC is refused");
+  };
+  return { endpoints, clientOf, timed: { timeoutMs: 60_000 }, ...more };
+}
+
+test.each([
+  ["without authentication", false, undefined, "recover --lost=m2,m3 --apply"],
+  ["with root's password", true, { username: "root", password: "secret" }, "recover --lost=m2,m3 --apply"],
+  ["without the password", true, undefined, "Run doctor again with --user=root"],
+])("doctor reads a survivor at a port for gRPC alone %s", async (_, needsLogin, login, advice) => {
+  const endpoint = await portWith((_, { authorization }) =>
+    needsLogin && authorization === undefined
+      ? { kind: "failed", code: "denied", reason: "" }
+      : surveyOf([up("1"), down("2"), down("3")]),
+  );
+  const survey = await surveyCluster(connectedTo([endpoint], { login }), () => {});
+  const text = JSON.stringify(checkAvailability(survey, { state: survey.state, words: diagnosisWords }));
+  expect(text).toContain(advice);
+  expect(text).not.toMatch(/TLS|force-new-cluster/);
+});
