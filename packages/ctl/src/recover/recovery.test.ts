@@ -4,6 +4,7 @@ import { diagnosisWords } from "@etcd-ts/api/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { checkAvailability } from "../doctor/availability.js";
 import { surveyCluster } from "../doctor/survey.js";
+import { Recovery } from "./recovery.js";
 
 const down = (id) => ({
   ...{ id, name: `m${id}`, peerUrls: [`http://p${id}`], clientUrls: [], isLearner: false },
@@ -56,4 +57,27 @@ test.each([
   const text = JSON.stringify(checkAvailability(survey, { state: survey.state, words: diagnosisWords }));
   expect(text).toContain(advice);
   expect(text).not.toMatch(/TLS|force-new-cluster/);
+});
+
+test("the command says that the source is silent, and finishes once it is back", async () => {
+  const last = { source: "1", keptRevision: 5, revision: 99, demoted: [], removed: [] };
+  const connected = connectedTo([]);
+  let survey = surveyOf([up("1"), down("2")]);
+  const endpoint = await portWith(({ action }) => {
+    if (action !== "apply") return survey;
+    survey = undefined;
+    connected.timed.timeoutMs = 1;
+    return { kind: "accepted", revision: 99 };
+  });
+  connected.endpoints.push(endpoint);
+  let text = "";
+  const out = (line) => {
+    text += line;
+  };
+  const error = (line) => {
+    out(line);
+    survey = { ...surveyOf([up("1")]), last };
+  };
+  await new Recovery({ out, error }, connected).run({ lost: ["m2"], applies: true });
+  expect(text).toMatch(/m1 does not respond.*If it is down, start it.*run it again.*The cluster is recovered/s);
 });

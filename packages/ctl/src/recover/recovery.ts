@@ -15,7 +15,7 @@ import { badArguments, ExitCode, ExitError } from "@etcd-ts/cli";
 import type { Connected, Context } from "../context.js";
 import { callRoute } from "./route.js";
 import { type Surveyed, surveyForRecovery } from "./survey.js";
-import { applyAdvice, planText, resultText } from "./texts.js";
+import { applyAdvice, planText, resultText, silenceText } from "./texts.js";
 
 export interface RecoveryOptions {
   readonly lost: readonly string[] | undefined;
@@ -55,8 +55,11 @@ export class Recovery {
     const revision = await this.#apply(endpoint, plan, lost);
     const source = labelOf(plan.source);
     this.#io.out(`\n${source} has accepted the plan, and opens its data again.\n`);
-    const recovered = await this.#poll(endpoint, { action: "survey" }, `${source} does not serve yet`, (response) =>
-      response.kind === "survey" && response.report.servedBy === plan.source.id ? response : undefined,
+    const recovered = await this.#poll(
+      { endpoint, survey },
+      { action: "survey" },
+      `${source} does not serve yet`,
+      (response) => (response.kind === "survey" && response.report.servedBy === plan.source.id ? response : undefined),
     );
     if (recovered.last?.revision !== revision) {
       throw new ExitError(ExitCode.error, `${source} has discarded the plan, because it has had a leader again`);
@@ -93,31 +96,45 @@ export class Recovery {
       this.#io.out(
         `Waiting until these members have its data, and can vote again: ${waiting.map(labelOf).join(", ")}\n`,
       );
-      await this.#poll(endpoint, { action: "promote" }, "not all former voters have caught up", (response) => {
-        if (response.kind !== "promoted") return undefined;
-        const promoted = waiting.filter(({ id }) => !response.waiting.includes(id));
-        for (const member of promoted) this.#io.out(`${labelOf(member)} is a voter again.\n`);
-        waiting = waiting.filter((member) => !promoted.includes(member));
-        return waiting.length === 0 ? response : undefined;
-      });
+      await this.#poll(
+        { endpoint, survey },
+        { action: "promote" },
+        "not all former voters have caught up",
+        (response) => {
+          if (response.kind !== "promoted") return undefined;
+          const promoted = waiting.filter(({ id }) => !response.waiting.includes(id));
+          for (const member of promoted) this.#io.out(`${labelOf(member)} is a voter again.\n`);
+          waiting = waiting.filter((member) => !promoted.includes(member));
+          return waiting.length === 0 ? response : undefined;
+        },
+      );
     }
     this.#io.out(resultText(survey));
   }
 
   async #poll<Result>(
-    endpoint: string,
+    { endpoint, survey }: Surveyed,
     request: RecoveryRequest,
     unfinished: string,
     resultOf: (response: RecoveryResponse) => Result | undefined,
   ): Promise<Result> {
-    for (const deadline = performance.now() + stepMsMax; ; await delay(pollMs)) {
-      const response = await callRoute(endpoint, request, this.#connected);
-      const result = resultOf(response);
-      if (result !== undefined) return result;
-      const isDenied = response.kind === "failed" && response.code === "denied";
-      if (!isDenied && performance.now() < deadline) continue;
-      const cause = "reason" in response ? ` (${response.reason})` : "";
-      throw new ExitError(ExitCode.error, `${unfinished}${cause}; ${again}`);
+    let cause = "";
+    // A member that opens a large database is silent too, so silence ends nothing.
+    const silence = setTimeout(() => this.#io.error(silenceText(survey, cause)), this.#connected.timed.timeoutMs);
+    try {
+      for (const deadline = performance.now() + stepMsMax; ; await delay(pollMs)) {
+        const response = await callRoute(endpoint, request, this.#connected);
+        const result = resultOf(response);
+        if (result !== undefined) return result;
+        if (response.kind !== "failed") silence.refresh();
+        cause = "reason" in response ? ` (${response.reason})` : "";
+        const isDenied = response.kind === "failed" && response.code === "denied";
+        if (isDenied || performance.now() >= deadline) {
+          throw new ExitError(ExitCode.error, `${unfinished}${cause}; ${again}`);
+        }
+      }
+    } finally {
+      clearTimeout(silence);
     }
   }
 }

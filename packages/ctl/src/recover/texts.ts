@@ -71,6 +71,15 @@ export function applyAdvice({ lost }: RecoveryPlan, { report }: RecoverySurvey):
   return `\nNothing was changed. To carry the plan out, add: ${lostFlag(report, lost)} --apply\n`;
 }
 
+/** `cause` is empty, or the last error in parentheses. */
+export function silenceText({ report: { members, servedBy } }: RecoverySurvey, cause: string): string {
+  const label = labelOf(members.find(({ id }) => id === servedBy) ?? { id: servedBy, name: "" });
+  return (
+    `${label} does not respond${cause}. It may still be opening its data. If it is down, start it.\n` +
+    "This command goes on waiting. If you interrupt it, run it again to finish the recovery.\n"
+  );
+}
+
 export function resultText({ report, last }: RecoverySurvey): string {
   if (last === undefined) return "";
   const source = report.members.find(({ id }) => id === last.source);
