@@ -1,10 +1,11 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { diagnosisWords } from "@etcd-ts/api/internal";
+import { diagnosisWords, planRecovery } from "@etcd-ts/api/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { checkAvailability } from "../doctor/availability.js";
 import { surveyCluster } from "../doctor/survey.js";
 import { Recovery } from "./recovery.js";
+import { planText, resultText } from "./texts.js";
 
 const down = (id) => ({
   ...{ id, name: `m${id}`, peerUrls: [`http://p${id}`], clientUrls: [], isLearner: false },
@@ -80,4 +81,24 @@ test("the command says that the source is silent, and finishes once it is back",
   };
   await new Recovery({ out, error }, connected).run({ lost: ["m2"], applies: true });
   expect(text).toMatch(/m1 does not respond.*If it is down, start it.*run it again.*The cluster is recovered/s);
+});
+
+const planOf = (...members) => planText(planRecovery(surveyOf(members)), surveyOf(members));
+const replica = { ...up("4", { replica: {} }), isLearner: true };
+
+test("the plan says that a replica which is the source stays a voter", () => {
+  expect(planOf(replica, down("1"))).toContain(
+    "(replica 4) is the source, and leads. It becomes a voter, and stays one.",
+  );
+});
+
+test.each([
+  [{ clusterSize: 5 }, "To replace m2, m3, start members with --join."],
+  [{ clusterSize: 3 }, "So replace only 1 of m2, m3."],
+  [{ clusterSize: 2 }, "So do not replace m2, m3"],
+  [undefined, "That makes 4 voters"],
+])("the closing advice counts the source among the voters, with automatic membership %j", (autoMembership, advice) => {
+  const last = { source: "4", demoted: ["1"], removed: [down("2"), down("3")] };
+  const survey = surveyOf([up("4"), { ...up("1", { autoMembership }), isLearner: true }]);
+  expect(resultText({ ...survey, last })).toContain(advice);
 });

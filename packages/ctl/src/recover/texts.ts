@@ -1,6 +1,7 @@
 /** What `etcdctl recover` prints: the plan, and at the end what was kept and what is left to do. */
 
 import {
+  type ClusterReport,
   formatId,
   hasAutoMembership,
   labelOf,
@@ -10,14 +11,15 @@ import {
   type RemovedMember,
   type ReportedMember,
   shellWord,
+  viewsIn,
 } from "@etcd-ts/api/internal";
 
 export function planText(plan: RecoveryPlan, survey: RecoverySurvey): string {
   const { source, lost, kept, dropped } = plan;
   const members = [
-    line(source, "is the source, and leads"),
+    line(source, `is the source, and leads${source.isLearner ? ". It becomes a voter, and stays one" : ""}`),
     ...kept.map((each) =>
-      line(each, each.isLearner ? "stays a learner" : "stays, and votes once it has the source's data"),
+      line(each, each.isLearner ? `stays a ${roleOf(each)}` : "stays, and votes once it has the source's data"),
     ),
     ...dropped.map((each) => line(each, "is removed, because its release does not start beyond --max-learners")),
     ...lost.map((each) => line(each, "is lost, and is removed")),
@@ -36,8 +38,14 @@ export function planText(plan: RecoveryPlan, survey: RecoverySurvey): string {
   return `Plan:\n${members.join("\n")}\n\n${effects.join("\n")}\n\n${doubt}\n`;
 }
 
-function line({ id, name, isLearner }: ReportedMember, fate: string): string {
-  return `  ${name === "" ? "" : `${name} `}(${isLearner ? "learner" : "voter"} ${formatId(id)}) ${fate}.`;
+function roleOf({ isLearner, probe }: ReportedMember): string {
+  if (!isLearner) return "voter";
+  return probe.view?.replica === undefined ? "learner" : "replica";
+}
+
+function line(member: ReportedMember, fate: string): string {
+  const { id, name } = member;
+  return `  ${name === "" ? "" : `${name} `}(${roleOf(member)} ${formatId(id)}) ${fate}.`;
 }
 
 function warningsOf(plan: RecoveryPlan, survey: RecoverySurvey, keptRevisionMax: number): readonly string[] {
@@ -92,19 +100,35 @@ export function resultText({ report, last }: RecoverySurvey): string {
   const missing = last.removed.filter(({ peerUrls }) => !report.members.some((each) => sharesUrl(each, peerUrls)));
   const rejoining = hasAutoMembership(report) ? missing.filter(({ isLearner }) => !isLearner) : [];
   const manual = missing.filter((each) => !rejoining.includes(each));
-  if (rejoining.length > 0) {
-    lines.push(
-      `\nTo replace ${rejoining.map(labelOf).sort().join(", ")}, start members with --join. They join by themselves.`,
-    );
-  }
+  // The report may be from before the promotions.
+  const voterCount = report.members.filter(({ id, isLearner }) => !isLearner || last.demoted.includes(id)).length;
+  if (rejoining.length > 0) lines.push(`\n${joinAdvice(report, rejoining, voterCount)}`);
   if (manual.length > 0) {
     lines.push(
       "\nAdd the missing members one at a time. Start each with an empty data directory and --wal-dir, and the settings",
       'that its command prints. Then make each former voter a voter with "etcdctl member promote ID".',
       ...manual.map(addCommand).sort(),
     );
+    const total = voterCount + manual.filter(({ isLearner }) => !isLearner).length;
+    if (total > Math.max(2, voterCount) && total % 2 === 0) {
+      lines.push(
+        `That makes ${total} voters, which survive no more failures than ${total - 1}. One may stay a learner.`,
+      );
+    }
   }
   return `\n${lines.join("\n")}\n`;
+}
+
+/** A source that was a replica has taken the place of a voter. */
+function joinAdvice(report: ClusterReport, missing: readonly RemovedMember[], voterCount: number): string {
+  const size = Math.max(...viewsIn(report).map(({ autoMembership }) => autoMembership?.clusterSize ?? 0));
+  const vacancies = size - voterCount;
+  const names = missing.map(labelOf).sort().join(", ");
+  if (vacancies >= missing.length) return `To replace ${names}, start members with --join. They join by themselves.`;
+  const found = `The cluster has ${voterCount} voters, and its --cluster-size is ${size}.`;
+  if (vacancies <= 0)
+    return `${found} So do not replace ${names}: a further member with --join would wait without end.`;
+  return `${found} So replace only ${vacancies} of ${names}.\nA member that starts with --join joins by itself, but one beyond that size waits without end.`;
 }
 
 function addCommand({ name, peerUrls, isLearner }: RemovedMember): string {
