@@ -24,9 +24,12 @@ const surveyOf = (members, clusterId = "10") => ({
   report: { clusterId, servedBy: members[0].id, alarms: [], members },
 });
 
-/** A port that serves only the route. It drops a request for which `respond` returns nothing. */
-async function portWith(respond) {
+/** A port that serves only the route, and the report if there is one. It drops a request for which `respond` returns nothing. */
+async function portWith(respond, report = undefined) {
   const server = createServer(async (request, response) => {
+    if (report && request.method === "GET") {
+      return response.writeHead(request.url === "/console/cluster.json" ? 200 : 503).end(JSON.stringify(report));
+    }
     const body =
       request.url === "/recovery" && respond(JSON.parse((await request.toArray()).join("")), request.headers);
     if (body) response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(body));
@@ -101,4 +104,17 @@ test.each([
   const last = { source: "4", demoted: ["1"], removed: [down("2"), down("3")] };
   const survey = surveyOf([up("4"), { ...up("1", { autoMembership }), isLearner: true }]);
   expect(resultText({ ...survey, last })).toContain(advice);
+});
+
+test("endpoints of two clusters are named, in either order", async () => {
+  const surveys = [surveyOf([up("1"), down("2")], "10"), surveyOf([up("6", { leader: "6" })], "11")];
+  const [one, other] = await Promise.all(surveys.map((survey) => portWith(() => survey, survey.report)));
+  for (const endpoints of [
+    [one, other],
+    [other, one],
+  ]) {
+    await expect(new Recovery({}, connectedTo(endpoints)).run({ applies: false })).rejects.toThrow(
+      `belong to two clusters; give only those of the one to recover:\n  cluster a: ${one}\n  cluster b: ${other}`,
+    );
+  }
 });

@@ -3,6 +3,7 @@
 import {
   type ClusterReport,
   chooseSource,
+  formatId,
   labelOf,
   type MemberView,
   type RecoveryResponse,
@@ -11,7 +12,7 @@ import {
 } from "@etcd-ts/api/internal";
 import { ExitCode, ExitError } from "@etcd-ts/cli";
 import type { Connected } from "../context.js";
-import { httpUrlOf, probeHttp } from "../doctor/endpoint-probe.js";
+import { type EndpointProbe, httpUrlOf, probeEndpoint, probeHttp } from "../doctor/endpoint-probe.js";
 import { callRoute } from "./route.js";
 
 export interface Surveyed {
@@ -32,9 +33,11 @@ export async function surveyForRecovery(connected: Connected): Promise<Surveyed>
     // The survivors may reach fewer members than this machine does, and they get no view from Go etcd.
     const unseen = first.survey.report.members.filter(({ probe }) => probe.view === undefined);
     const advertised = unseen.flatMap(({ clientUrls }) => clientUrls).slice(0, advertisedUrlsMax);
-    const [given, others] = await Promise.all([viewsAt(endpoints, connected), viewsAt(advertised, connected)]);
+    const [probes, others] = await Promise.all([probesAt(endpoints, connected), probesAt(advertised, connected)]);
+    const given = [...probes, ...arrived.map((each) => ({ ...each, view: ownView(each), report: each.survey.report }))];
+    await refuseSeveralClusters(given, first.survey.report, connected);
     const { endpoint, survey } = await atSource(arrived, connected);
-    const report = withViews(survey.report, [...given, ...arrived.flatMap((each) => ownView(each) ?? [])], others);
+    const report = withViews(survey.report, given, others);
     return { endpoint, survey: { ...survey, report } };
   } finally {
     abandon.abort();
@@ -88,23 +91,56 @@ function ownView({ survey: { report } }: Surveyed): MemberView | undefined {
   return report.members.find(({ id }) => id === report.servedBy)?.probe.view;
 }
 
-async function viewsAt(endpoints: readonly string[], connected: Connected): Promise<readonly MemberView[]> {
-  const probes = await Promise.all(endpoints.map((each) => probeHttp(each, connected).catch(() => undefined)));
-  return probes.flatMap((probe) => probe?.view ?? []);
+function probesAt(endpoints: readonly string[], connected: Connected): Promise<readonly EndpointProbe[]> {
+  return Promise.all(
+    endpoints.map(async (endpoint) => ({ endpoint, ...(await probeHttp(endpoint, connected).catch(() => ({}))) })),
+  );
+}
+
+async function refuseSeveralClusters(
+  given: readonly EndpointProbe[],
+  { members }: ClusterReport,
+  connected: Connected,
+): Promise<void> {
+  const clusters = new Map<string, Set<string>>();
+  for (const { endpoint, view, report } of given) {
+    let clusterId = report?.clusterId ?? view?.clusterId;
+    // Go etcd gives its cluster's id only over gRPC.
+    if (view !== undefined && !members.some(({ id }) => id === view.id)) {
+      clusterId ??= (await probeEndpoint(endpoint, connected)).clusterId;
+    }
+    if (clusterId !== undefined) clusters.set(clusterId, (clusters.get(clusterId) ?? new Set<string>()).add(endpoint));
+  }
+  if (clusters.size < 2) return;
+  const lines = [...clusters].map(([id, urls]) => `\n  cluster ${formatId(id)}: ${[...urls].join(", ")}`).sort();
+  const found = `the endpoints belong to ${clusters.size === 2 ? "two" : clusters.size} clusters`;
+  throw new ExitError(ExitCode.error, `${found}; give only those of the one to recover:${lines.join("")}`);
 }
 
 /** An advertised URL such as `localhost` may lead to an unrelated member from here, so only `given` can show an outsider. */
-function withViews(report: ClusterReport, given: readonly MemberView[], others: readonly MemberView[]): ClusterReport {
+function withViews(
+  report: ClusterReport,
+  given: readonly EndpointProbe[],
+  others: readonly EndpointProbe[],
+): ClusterReport {
   const members = report.members.map((member): ReportedMember => {
-    const view = member.probe.view ?? [...given, ...others].find(({ id }) => id === member.id);
+    const view = member.probe.view ?? [...given, ...others].find(({ view }) => view?.id === member.id)?.view;
     return view === undefined ? member : { ...member, probe: { kind: "responded", view } };
   });
-  const outside = new Map(given.filter(({ id }) => !members.some((each) => each.id === id)).map((v) => [v.id, v]));
-  const outsiders = [...outside.values()].map(
-    (view): ReportedMember => ({
-      ...{ id: view.id, name: "", peerUrls: [], clientUrls: [], isLearner: false },
-      probe: { kind: "responded", view },
-    }),
+  const outsiders = [...new Map(given.map((each) => [each.view?.id, each])).values()].flatMap(
+    ({ endpoint, view }): ReportedMember[] => {
+      if (view === undefined || members.some(({ id }) => id === view.id)) return [];
+      return [
+        {
+          id: view.id,
+          name: endpoint,
+          peerUrls: [],
+          clientUrls: [],
+          isLearner: false,
+          probe: { kind: "responded", view },
+        },
+      ];
+    },
   );
   return { ...report, members, outsiders };
 }
