@@ -118,3 +118,11 @@ test("endpoints of two clusters are named, in either order", async () => {
     );
   }
 });
+
+test("a port without the route may be a peer port", async () => {
+  const server = createServer((_, response) => response.writeHead(404).end());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const recovery = new Recovery({}, connectedTo([`http://127.0.0.1:${server.address().port}`]));
+  await expect(recovery.run({ applies: false })).rejects.toThrow("it is a peer URL and not a client URL");
+});

@@ -10,7 +10,8 @@ import { goAlertText } from "../unreachable.js";
 
 /** A member waits for its peers and its backup store, and one that has just started does not respond for ten seconds. */
 const memberMs = 15_000;
-const noRoute = "it has no such route: it is a proxy, Go etcd, or a release before 1.5";
+const noRoute =
+  "it has no such route: it is a peer URL and not a client URL, or it is a proxy, Go etcd, or a release before 1.5";
 
 /** Never rejects. Without a response of the route, the result is `unavailable`. */
 export async function callRoute(
