@@ -60,7 +60,7 @@ test("three voters: only root may recover, and no client of the lost writes is m
   }
   expect(plan.out).toContain("add: --lost=m2,m3 --apply");
   expect((await nodes.run([m1], ["recover", "--apply"])).error).toContain("--apply needs --lost");
-  expect((await nodes.run([m1], ["recover", "--lost=m2", "--apply"])).error).toContain("either: m3;");
+  expect((await nodes.run([m1], ["recover", "--lost=m2", "--apply"])).error).toContain("not name them: m3;");
 
   const words = ["recover", "--lost=m2,m3", "--apply", "--user=root:secret"];
   const done = await nodes.run([m1], words, "reader");

@@ -68,10 +68,10 @@ test("life in the backup store refuses it, and a quarantined member that names i
 
 test.each([
   [["m2", "3", "m4", "m5", "001A"], undefined],
-  [["m2", "m3", "m4", "m5"], "either: m26;"],
+  [["m2", "m3", "m4", "m5"], "not name them: m26;"],
   [["m1"], "m1 is named as lost, but responds with data"],
   [["26"], '"26" is no member'],
-  [[], "either: m2, m26, m3, m4, m5;"],
+  [[], "not name them: m2, m26, m3, m4, m5;"],
 ])("--lost=%s must name exactly the silent and the empty members", (lost, reason) => {
   const result = plan([up("1"), down("2", { error: waitingToJoin }), down("26")], lost);
   expect(result.reason).toEqual(reason && expect.stringContaining(reason));

@@ -40,7 +40,7 @@ export interface RecoveryRefusal {
   readonly reason: string;
 }
 
-/** `named` has the names or hexadecimal ids of the lost members. Without it, all that give no sign of their data are lost. */
+/** `named` has the names or hexadecimal ids of the lost members. Without it, all that are silent or empty are lost. */
 export function planRecovery(facts: RecoveryFacts, named?: readonly string[]): RecoveryPlan | RecoveryRefusal {
   const { report } = facts;
   const survivors = report.members.filter(({ probe }) => probe.kind === "responded");
@@ -145,7 +145,7 @@ function refuseLost(
   }
   const unnamed = lost.filter((member) => named?.some((word) => isNamedBy(word, member)) === false);
   if (unnamed.length === 0) return undefined;
-  const found = `these members give the survivors no sign of their data either: ${labels(unnamed)}`;
+  const found = `these members are silent or empty too, but --lost does not name them: ${labels(unnamed)}`;
   return refused("lost", `${found}; start or reconnect them, or add them to --lost`);
 }
 

@@ -126,3 +126,18 @@ test("a port without the route may be a peer port", async () => {
   const recovery = new Recovery({}, connectedTo([`http://127.0.0.1:${server.address().port}`]));
   await expect(recovery.run({ applies: false })).rejects.toThrow("it is a peer URL and not a client URL");
 });
+
+test.each([
+  ["one of two voters", [up("1"), down("2")], "No acknowledged write is lost."],
+  ["two of four voters", [up("1"), up("2"), down("3"), down("4")], "No acknowledged write is lost."],
+  ["a voter with entries to apply", [up("1", { appliedIndex: 8 }), down("2")], "is lost, unless one of those entries"],
+  ["one of three voters", [up("1"), down("2"), down("3")], "Any later writes are lost."],
+  ["the replica of one voter", [replica, down("1")], "Any later writes are lost."],
+  [
+    "a voter and a quarantined one of four",
+    [up("1"), up("2", { isQuarantined: true }), down("3"), down("4")],
+    "Any later",
+  ],
+])("the plan says what is lost if the survivors are %s", (_, members, sentence) => {
+  expect(planOf(...members)).toContain(sentence);
+});

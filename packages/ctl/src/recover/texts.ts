@@ -6,6 +6,7 @@ import {
   hasAutoMembership,
   labelOf,
   lostFlag,
+  quorumOf,
   type RecoveryPlan,
   type RecoverySurvey,
   type RemovedMember,
@@ -28,7 +29,7 @@ export function planText(plan: RecoveryPlan, survey: RecoverySurvey): string {
   const pending = (log?.lastIndex ?? 0) - appliedIndex;
   const more = pending > 0 ? `, and the entries in its log that it has not applied yet (${pending})` : "";
   const effects = [
-    `The cluster keeps every write that ${labelOf(source)} has: revision ${revision}${more}. Later writes are lost.`,
+    `The cluster keeps every write that ${labelOf(source)} has: revision ${revision}${more}. ${lossText(plan, pending)}`,
     "The revision jumps ahead and all history is compacted, so clients that watch have to read again.",
     ...warningsOf(plan, survey, revision + pending).map((warning) => `Warning: ${warning}`),
   ];
@@ -36,6 +37,14 @@ export function planText(plan: RecoveryPlan, survey: RecoverySurvey): string {
     "Nothing proves that the silent members are dead. If they still run and are only cut off from here, a recovery\n" +
     "makes a second cluster, and both take writes. Make sure that they are stopped for good.";
   return `Plan:\n${members.join("\n")}\n\n${effects.join("\n")}\n\n${doubt}\n`;
+}
+
+/** If the voters without an intact log are no quorum, every acknowledged write has reached a survivor. */
+function lossText({ source, kept, dropped, lost, mayHoldMore }: RecoveryPlan, pending: number): string {
+  const voters = [source, ...kept, ...dropped, ...lost].filter(({ isLearner }) => !isLearner);
+  const unknown = voters.filter(({ probe: { view } }) => view?.log === undefined || view.isQuarantined);
+  if (mayHoldMore.length > 0 || unknown.length >= quorumOf(voters.length)) return "Any later writes are lost.";
+  return `No acknowledged write is lost${pending > 0 ? ", unless one of those entries adds or removes a voter" : ""}.`;
 }
 
 function roleOf({ isLearner, probe }: ReportedMember): string {
@@ -105,8 +114,8 @@ export function resultText({ report, last }: RecoverySurvey): string {
   if (rejoining.length > 0) lines.push(`\n${joinAdvice(report, rejoining, voterCount)}`);
   if (manual.length > 0) {
     lines.push(
-      "\nAdd the missing members one at a time. Start each with an empty data directory and --wal-dir, and the settings",
-      'that its command prints. Then make each former voter a voter with "etcdctl member promote ID".',
+      "\nAdd the missing members one at a time. Start each with an empty data directory, and the settings that its command prints.",
+      'If it has a --wal-dir, empty that too. Then make each former voter a voter with "etcdctl member promote ID".',
       ...manual.map(addCommand).sort(),
     );
     const total = voterCount + manual.filter(({ isLearner }) => !isLearner).length;

@@ -105,7 +105,7 @@ test("the source refuses a quorum, a recent leader, a lost member that responds,
   expect(await scenario.apply(d, [a, b, c])).toMatchObject({ code: "too-soon" });
   await scenario.plan(d);
   expect((await scenario.apply(d, [a, b, c, e])).reason).toBe(`${e.name} is named as lost, but responds with data`);
-  expect((await scenario.apply(d, [a, b])).reason).toContain(`no sign of their data either: ${c.name};`);
+  expect((await scenario.apply(d, [a, b])).reason).toContain(`does not name them: ${c.name};`);
   scenario.start(c);
   await scenario.until("the old cluster goes on", 20_000, () => c.serving);
   expect(await scenario.write(c)).toBe(14);
