@@ -168,6 +168,8 @@ test.each([
   [peer({ clusterId: "b" }), ["other-cluster"]],
   [peer({ id: 1, url: urlOf(4) }), ["duplicate"]],
   [peer({ voters: [2], ...earlier }), ["split"]],
+  [peer({ voters: [2], appliedIndex: 1 }), []],
+  [peer({ voters: [2], appliedIndex: 2 }), ["split"]],
   [peer({ id: 9, voters: [9], isSubjectRemoved: true }), ["split"]],
 ])("the signs of two clusters in %j are %j", (contact, kinds) => {
   const own = self({ removed: [9] });

@@ -86,6 +86,8 @@ function rivalKind(own: OwnIdentity, witness: Witness): Rival["kind"] | undefine
   if (!witness.isRunning) return "held";
   if (witness.hasOwnId) return "duplicate";
   if (witness.isSubjectRemoved) return hasDiverged(own, witness) || isForcedApart(own, witness) ? "split" : undefined;
+  // Each of a new cluster's first entries adds one founder, so after the first a founder may list only itself.
+  if (witness.appliedIndex !== undefined && witness.appliedIndex <= 1) return undefined;
   const voters = votersIn(witness.table);
   const leadsAlone = voters.length === 1 && voters[0]?.id === idOf(witness.id);
   return leadsAlone && !witness.listsOwnId ? "split" : undefined;
