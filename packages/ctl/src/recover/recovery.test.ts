@@ -15,7 +15,7 @@ const down = (id) => ({
 function up(id, more = {}) {
   const raft = { term: 2, leader: "0", committedIndex: 9, appliedIndex: 9, revision: 5, connected: [], alarms: [] };
   const log = { lastIndex: 9, lastTerm: 2, leaderlessTimeouts: 10 };
-  const view = { id, memberIds: ["1", "2", "3", "4"], ...raft, log, ...more };
+  const view = { id, vote: "0", lastLeader: "0", memberIds: ["1", "2", "3", "4"], ...raft, log, ...more };
   return { ...down(id), probe: { kind: "responded", view } };
 }
 
