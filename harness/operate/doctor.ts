@@ -177,7 +177,7 @@ export async function replicaAhead({ isAuthEnabled }: { readonly isAuthEnabled: 
     const report = await subject.expect(["critical quorum", "warning members"], endpoints);
     return messageOf(report, "quorum").startsWith("1 of 3") ? report.commands.slice(-2) : undefined;
   });
-  assert.match(await subject.succeed(commands[0] ?? ""), /r1 \(learner \w+\) is the source/);
+  assert.match(await subject.succeed(commands[0] ?? ""), /r1 \(replica \w+\) is the source/);
   assert.match(await subject.succeed(commands[1] ?? ""), /m1 is a voter again/);
   assert(await voter.ready(), voter.log);
   assert.equal(await subject.succeed(`${at(voter)} get key --print-value-only`), "5\n");
