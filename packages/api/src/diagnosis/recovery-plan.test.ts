@@ -68,10 +68,10 @@ test("life in the backup store refuses it, and a quarantined member that names i
 
 test.each([
   [["m2", "3", "m4", "m5", "001A"], undefined],
-  [["m2", "m3", "m4", "m5"], "either: m26;"],
+  [["m2", "m3", "m4", "m5"], "not name them: m26;"],
   [["m1"], "m1 is named as lost, but responds with data"],
   [["26"], '"26" is no member'],
-  [[], "either: m2, m26, m3, m4, m5;"],
+  [[], "not name them: m2, m26, m3, m4, m5;"],
 ])("--lost=%s must name exactly the silent and the empty members", (lost, reason) => {
   const result = plan([up("1"), down("2", { error: waitingToJoin }), down("26")], lost);
   expect(result.reason).toEqual(reason && expect.stringContaining(reason));
@@ -118,4 +118,10 @@ test.each([
   const commands = steps.flatMap((step) => step.commands);
   expect(commands.includes("etcdctl --endpoints=http://c2 recover --lost=m3,m4,m5 --apply")).toBe(isPrinted);
   expect(commands.join().includes("--force-new-cluster")).toBe(!isPrinted);
+});
+
+test("a survivor that is known to have the route needs no forced start, although its view lacks the release", () => {
+  const state = reportOf(earlier("1"));
+  const context = { state, words: diagnosisWords, hasRecoveryRoute: () => true };
+  expect(JSON.stringify(remedyFor(findingsIn(state, undefined)[0], context))).toContain("recover --lost=");
 });

@@ -1,0 +1,143 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { diagnosisWords, planRecovery } from "@etcd-ts/api/internal";
+import { expect, onTestFinished, test } from "vitest";
+import { checkAvailability } from "../doctor/availability.js";
+import { surveyCluster } from "../doctor/survey.js";
+import { Recovery } from "./recovery.js";
+import { planText, resultText } from "./texts.js";
+
+const down = (id) => ({
+  ...{ id, name: `m${id}`, peerUrls: [`http://p${id}`], clientUrls: [], isLearner: false },
+  probe: { kind: "failed", error: "" },
+});
+
+function up(id, more = {}) {
+  const raft = { term: 2, leader: "0", committedIndex: 9, appliedIndex: 9, revision: 5, connected: [], alarms: [] };
+  const log = { lastIndex: 9, lastTerm: 2, leaderlessTimeouts: 10 };
+  const view = { id, vote: "0", lastLeader: "0", memberIds: ["1", "2", "3", "4"], ...raft, log, ...more };
+  return { ...down(id), probe: { kind: "responded", view } };
+}
+
+const surveyOf = (members, clusterId = "10") => ({
+  ...{ kind: "survey", learnersMax: 1, leaseCount: 0 },
+  report: { clusterId, servedBy: members[0].id, alarms: [], members },
+});
+
+/** A port that serves only the route, and the report if there is one. It drops a request for which `respond` returns nothing. */
+async function portWith(respond, report = undefined) {
+  const server = createServer(async (request, response) => {
+    if (report && request.method === "GET") {
+      return response.writeHead(request.url === "/console/cluster.json" ? 200 : 503).end(JSON.stringify(report));
+    }
+    const body =
+      request.url === "/recovery" && respond(JSON.parse((await request.toArray()).join("")), request.headers);
+    if (body) response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(body));
+    else response.destroy();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  return `http://127.0.0.1:${server.address().port}`;
+}
+
+function connectedTo(endpoints, more = {}) {
+  const clientOf = () => {
+    throw new Error("gRPC is refused");
+  };
+  return { endpoints, clientOf, timed: { timeoutMs: 60_000 }, ...more };
+}
+
+test.each([
+  ["without authentication", false, undefined, "recover --lost=m2,m3 --apply"],
+  ["with root's password", true, { username: "root", password: "secret" }, "recover --lost=m2,m3 --apply"],
+  ["without the password", true, undefined, "Run doctor again with --user=root"],
+])("doctor reads a survivor at a port for gRPC alone %s", async (_, needsLogin, login, advice) => {
+  const endpoint = await portWith((_, { authorization }) =>
+    needsLogin && authorization === undefined
+      ? { kind: "failed", code: "denied", reason: "" }
+      : surveyOf([up("1"), down("2"), down("3")]),
+  );
+  const survey = await surveyCluster(connectedTo([endpoint], { login }), () => {});
+  const text = JSON.stringify(checkAvailability(survey, { state: survey.state, words: diagnosisWords }));
+  expect(text).toContain(advice);
+  expect(text).not.toMatch(/TLS|force-new-cluster/);
+});
+
+test("the command says that the source is silent, and finishes once it is back", async () => {
+  const last = { source: "1", keptRevision: 5, revision: 99, demoted: [], removed: [] };
+  const connected = connectedTo([]);
+  let survey = surveyOf([up("1"), down("2")]);
+  const endpoint = await portWith(({ action }) => {
+    if (action !== "apply") return survey;
+    survey = undefined;
+    connected.timed.timeoutMs = 1;
+    return { kind: "accepted", revision: 99 };
+  });
+  connected.endpoints.push(endpoint);
+  let text = "";
+  const out = (line) => {
+    text += line;
+  };
+  const error = (line) => {
+    out(line);
+    survey = { ...surveyOf([up("1")]), last };
+  };
+  await new Recovery({ out, error }, connected).run({ lost: ["m2"], applies: true });
+  expect(text).toMatch(/m1 does not respond.*If it is down, start it.*run it again.*The cluster is recovered/s);
+});
+
+const planOf = (...members) => planText(planRecovery(surveyOf(members)), surveyOf(members));
+const replica = { ...up("4", { replica: {} }), isLearner: true };
+
+test("the plan says that a replica which is the source stays a voter", () => {
+  expect(planOf(replica, down("1"))).toContain(
+    "(replica 4) is the source, and leads. It becomes a voter, and stays one.",
+  );
+});
+
+test.each([
+  [{ clusterSize: 5 }, "To replace m2, m3, start members with --join."],
+  [{ clusterSize: 3 }, "So replace only 1 of m2, m3."],
+  [{ clusterSize: 2 }, "So do not replace m2, m3"],
+  [undefined, "That makes 4 voters"],
+])("the closing advice counts the source among the voters, with automatic membership %j", (autoMembership, advice) => {
+  const last = { source: "4", demoted: ["1"], removed: [down("2"), down("3")] };
+  const survey = surveyOf([up("4"), { ...up("1", { autoMembership }), isLearner: true }]);
+  expect(resultText({ ...survey, last })).toContain(advice);
+});
+
+test("endpoints of two clusters are named, in either order", async () => {
+  const surveys = [surveyOf([up("1"), down("2")], "10"), surveyOf([up("6", { leader: "6" })], "11")];
+  const [one, other] = await Promise.all(surveys.map((survey) => portWith(() => survey, survey.report)));
+  for (const endpoints of [
+    [one, other],
+    [other, one],
+  ]) {
+    await expect(new Recovery({}, connectedTo(endpoints)).run({ applies: false })).rejects.toThrow(
+      `belong to two clusters; give only those of the one to recover:\n  cluster a: ${one}\n  cluster b: ${other}`,
+    );
+  }
+});
+
+test("a port without the route may be a peer port", async () => {
+  const server = createServer((_, response) => response.writeHead(404).end());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const recovery = new Recovery({}, connectedTo([`http://127.0.0.1:${server.address().port}`]));
+  await expect(recovery.run({ applies: false })).rejects.toThrow("it is a peer URL and not a client URL");
+});
+
+test.each([
+  ["one of two voters", [up("1"), down("2")], "No acknowledged write is lost."],
+  ["two of four voters", [up("1"), up("2"), down("3"), down("4")], "No acknowledged write is lost."],
+  ["a voter with entries to apply", [up("1", { appliedIndex: 8 }), down("2")], "is lost, unless one of those entries"],
+  ["one of three voters", [up("1"), down("2"), down("3")], "Any later writes are lost."],
+  ["the replica of one voter", [replica, down("1")], "Any later writes are lost."],
+  [
+    "a voter and a quarantined one of four",
+    [up("1"), up("2", { isQuarantined: true }), down("3"), down("4")],
+    "Any later",
+  ],
+])("the plan says what is lost if the survivors are %s", (_, members, sentence) => {
+  expect(planOf(...members)).toContain(sentence);
+});
