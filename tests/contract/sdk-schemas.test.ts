@@ -38,6 +38,17 @@ describe(`schemas with ${subject.name}`, () => {
     expect([error instanceof InvalidValueError, error.cause.issues.length]).toEqual([true, 1]);
   });
 
+  it("the first read gives what the schema's synchronous parser gives", async () => {
+    const upper = mini.pipe(
+      mini.string(),
+      mini.transform((text) => text.toUpperCase()),
+    );
+    await etcd.keyspace("first/").put("a", '{"a":"x","b":"y"}');
+    const read = async (schema) => JSON.stringify((await etcd.keyspace("first/", json(schema)).get("a")).value);
+    expect(await read(mini.record(upper, mini.string()))).toBe('{"A":"x","B":"y"}');
+    expect(await read(mini.object({ a: upper, b: mini.string() }))).toBe('{"a":"X","b":"y"}');
+  });
+
   const isHttps = (url) => new URL(url).protocol === "https:";
   it.each([
     ["zod", z.string().refine(isHttps)],
@@ -128,7 +139,7 @@ describe(`schemas with ${subject.name}`, () => {
 
   it("a view checks the changes that have gathered all at once", async () => {
     const checks = [];
-    const keys = etcd.keyspace("slow/", json(z.number().refine(() => new Promise((pass) => checks.push(pass)))));
+    const keys = etcd.keyspace("slow/", json(yup.number().test(() => new Promise((pass) => checks.push(pass)))));
     await using view = await keys.view();
     const raw = etcd.keyspace("slow/");
     await raw.put("first", "0");

@@ -1,5 +1,7 @@
 /** The interface that zod, Valibot, ArkType and other libraries share. Source: standardschema.dev, version 1. */
 
+import { types } from "node:util";
+
 /** The part of a Standard Schema that `json` uses. */
 export interface StandardSchema<Input = unknown, Output = Input> {
   readonly "~standard": {
@@ -34,22 +36,32 @@ export function parse(schema: StandardSchema, value: unknown): unknown {
   return output;
 }
 
+/** Whether the checks of a schema of zod have been synchronous for all values that it has accepted so far. */
+const areSynchronous: WeakMap<StandardSchema, boolean> = new WeakMap();
+
 /**
  * As `parse`, for a caller that can wait. zod's `validate` first tries an asynchronous check synchronously, and drops its
- * promise. If that rejects, the process ends, so one bad stored value would stop every program that reads it.
+ * promise. If that rejects, the process ends, so one bad stored value would stop every program that reads it. zod's
+ * asynchronous parser therefore finds out first whether a check throws. Its result is not used, because it can differ.
  */
 export function parseLater(schema: StandardSchema, value: unknown): unknown {
   if (!isZod(schema) || schema.safeParseAsync === undefined) return parse(schema, value);
-  const result = schema.safeParseAsync(value);
-  return handled(result.then(({ data, error }) => outputOf(error === undefined ? { value: data } : error)));
+  const parseAndNote = (): unknown => {
+    const output = parse(schema, value);
+    areSynchronous.set(schema, areSynchronous.get(schema) !== false && !types.isPromise(output));
+    return output;
+  };
+  if (areSynchronous.get(schema) === true) return parseAndNote();
+  // That parser also refuses some synchronous schemas, such as zod/mini's records with transformed keys.
+  const onThrown = (error: unknown): unknown =>
+    /async schemas not supported/i.test(String(error)) ? parseAndNote() : Promise.reject(error);
+  return handled(schema.safeParseAsync(structuredClone(value)).then(parseAndNote, onThrown));
 }
 
 /** The public methods of zod's schemas that `json` uses. */
 interface ZodSchema extends StandardSchema {
   safeParse?(value: unknown): unknown;
-  safeParseAsync?(
-    value: unknown,
-  ): Promise<{ readonly data?: unknown; readonly error?: { readonly issues: readonly Issue[] } }>;
+  safeParseAsync?(value: unknown): Promise<unknown>;
 }
 
 function isZod(schema: StandardSchema): schema is ZodSchema {
