@@ -15,6 +15,8 @@ export class InputLag {
   readonly #sentAtMs: number[] = [];
   /** When input was last left unread. */
   #behindAtMs = 0;
+  /** When an expired call was last handed on. */
+  #sampledAtMs = Number.NEGATIVE_INFINITY;
 
   /**
    * The lag of what is read now is at least this. It grows only while reading is behind, because an acknowledgement is also
@@ -32,6 +34,14 @@ export class InputLag {
     if (this.#sentAtMs.length === pendingMax || nowMs - lastMs < intervalMs) return false;
     this.#sentAtMs.push(nowMs);
     return true;
+  }
+
+  /** Whether a call has expired unread, and need not reach its handler. One in each interval does, so that the overload is noticed. */
+  skips(timeoutMs: number, nowMs: number): boolean {
+    if (this.ms === 0 || this.ms < timeoutMs) return false;
+    if (nowMs - this.#sampledAtMs < intervalMs) return true;
+    this.#sampledAtMs = nowMs;
+    return false;
   }
 
   acknowledged(): void {

@@ -63,3 +63,23 @@ test("the time that a call has waited in its socket counts towards its deadline"
   expect(lags).toEqual([0, 900, 400, 0]);
   expect(server.advance(4200).said()).toEqual([expect.stringMatching(/^headers 3 .*grpc-status=4/)]);
 });
+
+test("of the calls that have expired unread, one in an interval is handled, and the others wait for their reset", () => {
+  const handled = [];
+  const server = serverOf((call) => {
+    handled.push(call.timeoutMs);
+    call.end(busy);
+  });
+  const { connection } = server.server;
+  connection.fellBehind(0);
+  server.advance(3000);
+  connection.fellBehind(3000);
+  server.frames();
+  const timed = (id, timeout) => request(id, path, "", [["grpc-timeout", timeout]]);
+  server.receive(timed(1, "2S"), timed(3, "2S"), timed(5, "2S"), timed(7, "9S"), request(9, path, ""));
+  expect(handled).toEqual([2000, 9000, undefined]);
+  expect(server.advance(2000).said()).toEqual([refusal(1), refusal(7), refusal(9)]);
+  server.receive(reset(3, ErrorCode.cancel));
+  expect(server.advance(1200).said()).toEqual([expect.stringMatching(/^headers 5 .*grpc-status=4/)]);
+  expect(connection.streamCount).toBe(0);
+});

@@ -76,6 +76,8 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   #paused = false;
   #delivering = false;
   #halfCloseDue = false;
+  /** Its deadline had passed before it was read. */
+  #isSkipped = false;
   /** Received bytes whose window has not been given back. */
   #unconsumedBytes = 0;
   /** What the connection counts as held for this call. */
@@ -106,7 +108,12 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     const { handler, timeoutMs } = this.#request;
     const { connection, timers } = this.#config;
     this.startedMs = connection.nowMs - connection.inputLag.ms;
-    if (timeoutMs !== undefined) timers.schedule(this, this.startedMs + timeoutMs);
+    if (timeoutMs !== undefined) {
+      const { inputLag, nowMs } = connection;
+      this.#isSkipped = handler.kind === "request" && inputLag.skips(timeoutMs, nowMs);
+      // The client's reset of a skipped call is among the unread input, and reading it costs less than a response.
+      timers.schedule(this, this.#isSkipped ? nowMs + inputLag.ms : this.startedMs + timeoutMs);
+    }
     try {
       if (handler.kind === "stream") {
         this.arrivedMs = connection.nowMs;
@@ -348,7 +355,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
       this.#observe(handler.observer);
       this.#observer?.received(message, this.#known);
       if (mayKeep) this.#unsharedRequest = message;
-      handler.handle(this, message);
+      if (!this.#isSkipped) handler.handle(this, message);
       this.#unsharedRequest = undefined;
     }
     return !this.#paused && !this.ended;
