@@ -33,6 +33,18 @@ test.each([
   expect(setUp().settle(otherMs, ["queues"])).toEqual([ms]);
 });
 
+test.each([
+  [1, [20, 30, 40, 10]],
+  [0.5, [10, 15, 20, 5]],
+  [0.01, [4, 6, 8, 2]],
+])("a thread that runs for %d of its busy time has the shares %j", (share, ms) => {
+  const { budget, settle } = setUp();
+  budget.runningShare = () => 0.1;
+  settle(1000);
+  budget.runningShare = () => share;
+  expect(settle(1000)).toEqual(ms);
+});
+
 test("the shares do not make each other grow, and shrink as soon as the other work ends", () => {
   const { iterate, settle } = setUp();
   const alone = settle(0);

@@ -35,9 +35,13 @@ export interface BudgetSettings {
 }
 
 export class TimeBudget {
+  /** The share of its busy time in which the thread has lately had a core. The platform sets it, if it can tell. */
+  runningShare = (): number => 1;
   readonly #clock: BudgetClock;
   /** Since the end of the last measured iteration. A calm loop is not measured, since that takes a callback. */
   readonly #usedMs: Record<Share, number> = { reading: 0, apply: 0, queues: 0, sending: 0 };
+  /** The cap of a thread that has a core whenever it wants one. */
+  #fullCapMs = 100;
   #capMs = 100;
   #measuredFromMs: number | undefined;
   /** The length of the last iteration, without what the shares took beyond their minimums. */
@@ -48,7 +52,8 @@ export class TimeBudget {
   }
 
   configure({ heartbeatMs, electionTimeoutMs }: BudgetSettings): void {
-    this.#capMs = Math.max(capMsMin, Math.min(heartbeatMs, electionTimeoutMs / iterationsPerElectionMin));
+    this.#fullCapMs = Math.max(capMsMin, Math.min(heartbeatMs, electionTimeoutMs / iterationsPerElectionMin));
+    this.#capMs = this.#fullCapMs;
   }
 
   /** What all shares together may take of an iteration. */
@@ -99,6 +104,8 @@ export class TimeBudget {
       this.#usedMs[share] = 0;
     }
     this.#loadMs = loadMs;
+    // Under a CPU limit, a share would otherwise last until the thread is throttled, and each would cost a whole period.
+    this.#capMs = Math.max(capMsMin, this.#fullCapMs * this.runningShare());
     this.#measuredFromMs = undefined;
     if (isBusy) this.measure();
   };

@@ -14,6 +14,8 @@ let deferred: (() => void)[] = [];
 /** Within `asOwnIteration`, whose end does what an immediate would. */
 let isIterationOpen = false;
 
+loopBudget.runningShare = () => cpuShortage.runningShare();
+
 /** Node's clocks and timers. */
 export const nodeClock: Clock = {
   now: () => performance.now(),

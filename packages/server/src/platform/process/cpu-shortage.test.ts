@@ -16,9 +16,11 @@ test("a thread is short of CPU time when it waits for a core, and not when it on
   expect(isShortAfter({ waited: 100 })).toBe(false);
   expect(isShortAfter({ ran: 900 })).toBe(false);
   expect(isShortAfter({ ran: 700, waited: 300 })).toBe(true);
+  expect(cpu.runningShare()).toBe(0.7);
   expect(isShortAfter({ ran: 10 })).toBe(true);
   read.mockImplementation(() => {
     throw new Error("ENOENT");
   });
   expect(isShortAfter({ waited: 1000 })).toBe(false);
+  expect(cpu.runningShare()).toBe(1);
 });

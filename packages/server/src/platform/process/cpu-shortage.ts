@@ -12,30 +12,44 @@ const waitedShareMax = 0.2;
 
 export class CpuShortage {
   #measuredAtMs = performance.now();
-  #waitedMs = waitedMs();
+  #times = threadTimes();
   #isShort = false;
+  #runningShare = 1;
 
   /** Judges the time since the last measurement. Always false where the kernel does not report the waits. */
   isShort(): boolean {
+    this.#measure();
+    return this.#isShort;
+  }
+
+  /** Of the time in which the thread had work, the share in which it ran. It is 1 where that is not reported. */
+  runningShare(): number {
+    this.#measure();
+    return this.#runningShare;
+  }
+
+  #measure(): void {
     const nowMs = performance.now();
     const intervalMs = nowMs - this.#measuredAtMs;
-    if (intervalMs < intervalMsMin) return this.#isShort;
-    const waited = waitedMs();
-    this.#isShort = waited - this.#waitedMs > waitedShareMax * intervalMs;
+    if (intervalMs < intervalMsMin) return;
+    const times = threadTimes();
+    const [ranMs, waitedMs] = [times.ranMs - this.#times.ranMs, times.waitedMs - this.#times.waitedMs];
+    this.#isShort = waitedMs > waitedShareMax * intervalMs;
+    this.#runningShare = waitedMs > 0 ? ranMs / (ranMs + waitedMs) : 1;
     this.#measuredAtMs = nowMs;
-    this.#waitedMs = waited;
-    return this.#isShort;
+    this.#times = times;
   }
 }
 
 /** The one judge of whether this thread's members are short of CPU time. */
 export const cpuShortage: CpuShortage = new CpuShortage();
 
-/** The thread's time on a run queue, or NaN. Source: Linux Documentation/scheduler/sched-stats.rst. */
-function waitedMs(): number {
+/** The thread's times on a core and on a run queue, or NaN. Source: Linux Documentation/scheduler/sched-stats.rst. */
+function threadTimes(): { readonly ranMs: number; readonly waitedMs: number } {
   try {
-    return Number(fs.readFileSync("/proc/thread-self/schedstat", "latin1").split(" ")[1]) / 1e6;
+    const [ranNs, waitedNs] = fs.readFileSync("/proc/thread-self/schedstat", "latin1").split(" ");
+    return { ranMs: Number(ranNs) / 1e6, waitedMs: Number(waitedNs) / 1e6 };
   } catch {
-    return Number.NaN;
+    return { ranMs: Number.NaN, waitedMs: Number.NaN };
   }
 }
