@@ -23,8 +23,7 @@ export class InputLag {
    * late if its client is slow to read.
    */
   get ms(): number {
-    const oldestMs = this.#sentAtMs[0];
-    return oldestMs === undefined ? 0 : this.#behindAtMs - oldestMs;
+    return this.#sentAtMs.length === 0 ? 0 : this.#behindAtMs - (this.#sentAtMs[0] as number);
   }
 
   /** Input is left unread for lack of time. Returns true if a PING is to be sent now. */

@@ -64,7 +64,7 @@ test("the time that a call has waited in its socket counts towards its deadline"
   expect(server.advance(4200).said()).toEqual([expect.stringMatching(/^headers 3 .*grpc-status=4/)]);
 });
 
-test("of the calls that have expired unread, one in an interval is handled, and the others wait for their reset", () => {
+test("of the calls that have expired unread, one in an interval is handled, and nothing is kept of the others", () => {
   const handled = [];
   const server = serverOf((call) => {
     handled.push(call.timeoutMs);
@@ -78,8 +78,8 @@ test("of the calls that have expired unread, one in an interval is handled, and 
   const timed = (id, timeout) => request(id, path, "", [["grpc-timeout", timeout]]);
   server.receive(timed(1, "2S"), timed(3, "2S"), timed(5, "2S"), timed(7, "9S"), request(9, path, ""));
   expect(handled).toEqual([2000, 9000, undefined]);
-  expect(server.advance(2000).said()).toEqual([refusal(1), refusal(7), refusal(9)]);
-  server.receive(reset(3, ErrorCode.cancel));
-  expect(server.advance(1200).said()).toEqual([expect.stringMatching(/^headers 5 .*grpc-status=4/)]);
+  const expired = (id) => expect.stringMatching(new RegExp(`^headers ${id} .*grpc-status=4`));
+  expect(server.said()).toEqual([refusal(1), expired(3), expired(5), refusal(7), refusal(9)]);
   expect(connection.streamCount).toBe(0);
+  expect(server.receive(reset(3, ErrorCode.cancel)).said()).toEqual([]);
 });

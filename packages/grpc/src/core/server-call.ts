@@ -111,8 +111,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     if (timeoutMs !== undefined) {
       const { inputLag, nowMs } = connection;
       this.#isSkipped = handler.kind === "request" && inputLag.skips(timeoutMs, nowMs);
-      // The client's reset of a skipped call is among the unread input, and reading it costs less than a response.
-      timers.schedule(this, this.#isSkipped ? nowMs + inputLag.ms : this.startedMs + timeoutMs);
+      if (!this.#isSkipped) timers.schedule(this, this.startedMs + timeoutMs);
     }
     try {
       if (handler.kind === "stream") {
@@ -314,6 +313,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     const size = end - start;
     this.#unconsumedBytes += size;
     if (this.ended) return this.#giveBack();
+    if (this.#isSkipped) return this.#discard(endStream);
     if (this.#reader === undefined && !this.#paused && isWholeMessage(bytes, start, end, this.#sizeMax)) {
       this.#delivering = true;
       this.onMessage(bytes.subarray(start + messagePrefixBytes, end));
@@ -323,6 +323,15 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
       return;
     }
     this.#onPartialData(bytes, start, end, endStream);
+  }
+
+  /** The call ends with its request, because a response before that would need a reset too. */
+  #discard(endStream: boolean): void {
+    this.#giveBack();
+    if (!endStream) return;
+    this.arrivedMs = this.#config.connection.nowMs;
+    this.#observe(this.#request.handler.observer);
+    this.end(deadlineStatus);
   }
 
   onClosed(closure: StreamClosure): void {
@@ -355,7 +364,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
       this.#observe(handler.observer);
       this.#observer?.received(message, this.#known);
       if (mayKeep) this.#unsharedRequest = message;
-      if (!this.#isSkipped) handler.handle(this, message);
+      handler.handle(this, message);
       this.#unsharedRequest = undefined;
     }
     return !this.#paused && !this.ended;

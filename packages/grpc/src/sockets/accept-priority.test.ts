@@ -1,7 +1,9 @@
 import { connect } from "node:net";
 import { performance } from "node:perf_hooks";
 import { PassThrough } from "node:stream";
+import { setImmediate as iteration } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { AcceptPriority } from "./accept-priority.js";
 import { BoundPort } from "./bound-port.js";
 import { SocketDriver } from "./socket-driver.js";
 
@@ -11,7 +13,7 @@ const connections = 100;
  * One client sends request after request, while 100 others wait to be accepted.
  * Returns how many requests were served until the last was accepted.
  */
-async function requestsDuringBurst({ iterationMs, frames }) {
+async function requestsDuringBurst({ iterationMs, readMs }) {
   let nowMs = 0;
   const clock = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
   const port = await BoundPort.bind({ host: "127.0.0.1", port: 0 });
@@ -25,7 +27,7 @@ async function requestsDuringBurst({ iterationMs, frames }) {
   const servedAtAccept = [];
   const receive = (bytes) => {
     received.push(...bytes);
-    connection.frameCount += frames;
+    nowMs += readMs;
     if (received.length < 200) setImmediate(() => socket.push(Buffer.of(received.length)));
   };
   const connection = { receive, frameCount: 0, flush: () => [], readDelayMs: 0, congested: false, over: false };
@@ -43,14 +45,34 @@ async function requestsDuringBurst({ iterationMs, frames }) {
 }
 
 test.each([
-  { iterationMs: 1, frames: 3, least: 90, most: 100 },
-  { iterationMs: 1, frames: 1000, least: 5, most: 15 },
-  { iterationMs: 125, frames: 1000, least: 30, most: 70 },
+  { iterationMs: 1, readMs: 0.1, least: 90, most: 100 },
+  { iterationMs: 1, readMs: 4, least: 5, most: 15 },
+  { iterationMs: 125, readMs: 4, least: 20, most: 50 },
 ])(
-  "connections and reads of $frames frames take turns in iterations of $iterationMs ms, and no input is lost",
+  "connections and reads of $readMs ms take turns in iterations of $iterationMs ms, and no input is lost",
   async (each) => {
     const served = await requestsDuringBurst(each);
     expect(served).toBeGreaterThanOrEqual(each.least);
     expect(served).toBeLessThanOrEqual(each.most);
   },
 );
+
+test("handshakes pause reading only for as long as it has taken", async () => {
+  let nowMs = 0;
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+  onTestFinished(() => clock.mockRestore());
+  const priority = new AcceptPriority();
+  let reads = 0;
+  for (let handshakes = 0; handshakes < 60; handshakes++) {
+    priority.beganHandshake();
+    nowMs += 2;
+    if (!priority.isPausing) {
+      priority.readMs += 4;
+      nowMs += 4;
+      reads++;
+    }
+    await iteration();
+  }
+  expect(reads).toBeGreaterThanOrEqual(15);
+  expect(reads).toBeLessThanOrEqual(25);
+});

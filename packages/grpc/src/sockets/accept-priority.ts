@@ -1,8 +1,8 @@
 /**
  * Lets a busy process accept a burst of connections. Since libuv 1.45, a port accepts one connection in each event-loop
  * iteration, so 200 clients would wait for 200 long iterations. While connections keep arriving, HTTP/2 connections are
- * therefore read only in some iterations, which makes the others short. That helps only if reading them is much work, so a
- * pause is as long as the frames that were read before it justify.
+ * therefore read only in some iterations, which makes the others short. A pause is as long as the reading before it,
+ * so a flood of handshakes takes no more time than the calls do. Only accepts, which cost little, can make it longer.
  *
  * Source: libuv src/unix/stream.c uv__server_io.
  */
@@ -10,18 +10,19 @@
 import { performance } from "node:perf_hooks";
 import { setImmediate } from "./real-timers.js";
 
-/** Reading resumes at either limit. The time matters when other work, such as that for peers, keeps iterations long. */
+/** Less reading than this hardly lengthens an iteration. */
+const pauseMsMin = 1;
+/** Accepts make a pause no longer than this. The time matters when other work, such as that for peers, keeps iterations long. */
 const pauseMax = { iterations: 16, ms: 250 } as const;
-/** This many frames cost about as much as accepting a connection, and so earn one iteration of a pause. */
-const framesPerIteration = 16;
 
 export class AcceptPriority {
-  /** The sockets add the frames that they read. It starts again in each iteration of a burst. */
-  frames = 0;
+  /** During a burst, the sockets add the time that they take to read. It starts again in each iteration. */
+  readMs = 0;
   #hasAccepted = false;
+  #hasBegunHandshake = false;
   /** Iterations in a row in which a connection was accepted. It is undefined outside a burst. */
   #iterations: number | undefined;
-  #pause: { readonly endIteration: number; readonly endMs: number } | undefined;
+  #pause: { readonly iteration: number; readonly beganMs: number; readonly readMs: number } | undefined;
   readonly #resumes: (() => void)[] = [];
 
   /** Whether a connection should leave its input unread, and call `afterPause`. */
@@ -40,28 +41,42 @@ export class AcceptPriority {
 
   accepted(): void {
     this.#hasAccepted = true;
+    this.#watch();
+  }
+
+  /** A handshake that has waited needs short iterations too. */
+  beganHandshake(): void {
+    this.#hasBegunHandshake = true;
+    this.#watch();
+  }
+
+  #watch(): void {
     if (this.#iterations !== undefined) return;
     this.#iterations = 0;
-    this.frames = 0;
+    this.readMs = 0;
     setImmediate(this.#onIterationEnd);
   }
 
   readonly #onIterationEnd = (): void => {
     // An iteration without a new connection shows that none waits.
-    if (!this.#hasAccepted) {
+    const hasAccepted = this.#hasAccepted;
+    if (!hasAccepted && !this.#hasBegunHandshake) {
       this.#iterations = undefined;
       return this.#endPause();
     }
     this.#hasAccepted = false;
-    const iterations = (this.#iterations ?? 0) + 1;
-    this.#iterations = iterations;
+    this.#hasBegunHandshake = false;
+    const iteration = (this.#iterations ?? 0) + 1;
+    this.#iterations = iteration;
     const nowMs = performance.now();
-    const length = Math.min(pauseMax.iterations, Math.floor(this.frames / framesPerIteration));
-    this.frames = 0;
-    if (this.#pause === undefined) {
-      // A single connection causes no pause.
-      if (iterations > 1 && length > 0) this.#pause = { endIteration: iterations + length, endMs: nowMs + pauseMax.ms };
-    } else if (iterations >= this.#pause.endIteration || nowMs >= this.#pause.endMs) this.#endPause();
+    const pause = this.#pause;
+    if (pause === undefined) {
+      if (this.readMs >= pauseMsMin) this.#pause = { iteration, beganMs: nowMs, readMs: this.readMs };
+    } else {
+      const isProlonged = hasAccepted && iteration - pause.iteration < pauseMax.iterations;
+      if (nowMs - pause.beganMs >= (isProlonged ? pauseMax.ms : pause.readMs)) this.#endPause();
+    }
+    this.readMs = 0;
     setImmediate(this.#onIterationEnd);
   };
 

@@ -1,17 +1,73 @@
+import { performance } from "node:perf_hooks";
+import { Duplex } from "node:stream";
 import { setImmediate as iteration } from "node:timers/promises";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { ReadingLimit } from "./reading-limit.js";
+import { SocketDriver } from "./socket-driver.js";
 
-test.each([16_384, 50])("chunks of %d bytes are read for the cap, and again in the next iteration", async (bytes) => {
-  const limit = new ReadingLimit({ capMs: 100 });
+function setUp() {
+  const clock = { nowMs: 0 };
+  const deferred = [];
+  const budget = { maxMs: () => 20, measure() {} };
+  const limit = new ReadingLimit({ now: () => clock.nowMs, defer: (callback) => deferred.push(callback), budget });
+  const iterate = () => {
+    for (const callback of deferred.splice(0)) callback();
+  };
+  return { clock, limit, iterate };
+}
+
+test.each([16_384, 50])("chunks of %d bytes are read for the share, and again in the next iteration", (bytes) => {
+  const { clock, limit, iterate } = setUp();
+  while (limit.admits(bytes, clock.nowMs) && clock.nowMs < 1000) clock.nowMs++;
+  expect(clock.nowMs).toBeGreaterThanOrEqual(20);
+  expect(clock.nowMs).toBeLessThan(45);
+  iterate();
+  expect(limit.admits(bytes, clock.nowMs)).toBe(true);
+});
+
+test("the connections that have sent least get the first turns, and nobody passes those that wait", () => {
+  const { clock, limit, iterate } = setUp();
+  const turns = [];
+  const wait = (frames) => {
+    const takeTurn = () => {
+      turns.push(frames);
+      clock.nowMs += 15;
+    };
+    limit.wait({ recentFrames: () => frames, takeTurn });
+  };
+  for (const frames of [900, 3, 800, 40]) wait(frames);
+  iterate();
+  iterate();
+  expect([turns, limit.admits(1, clock.nowMs)]).toEqual([[3, 40], false]);
+  wait(5);
+  for (let count = 0; count < 4; count++) iterate();
+  expect([turns, limit.admits(1, clock.nowMs)]).toEqual([[3, 40, 5, 800, 900], true]);
+});
+
+test("a connection that had to wait gets its chunks as one, and only a busy one has its lag measured", async () => {
   let nowMs = 0;
-  while (limit.admits(bytes, nowMs) && nowMs < 1000) nowMs++;
-  expect(nowMs).toBeGreaterThanOrEqual(100);
-  expect(nowMs).toBeLessThan(125);
-  const resumed = [];
-  for (const recentFrames of [900, 3, 40]) limit.wait({ recentFrames, resume: () => resumed.push(recentFrames) });
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+  onTestFinished(() => clock.mockRestore());
+  const open = (framesPerChunk) => {
+    const socket = Object.assign(new Duplex({ read() {} }), { setNoDelay() {} });
+    const sizes = [];
+    const receive = (bytes) => {
+      sizes.push(bytes.length);
+      connection.frameCount += framesPerChunk;
+      nowMs += 30;
+    };
+    const connection = { receive, fellBehind: vi.fn(), frameCount: 0, flush: () => [], readDelayMs: 0 };
+    new SocketDriver(socket, connection, { now: () => nowMs }).start(undefined);
+    return { socket, sizes, connection };
+  };
+  const [busy, light] = [open(100), open(3)];
   await iteration();
-  await iteration();
-  expect(resumed).toEqual([3, 40, 900]);
-  expect(limit.admits(bytes, nowMs)).toBe(true);
+  for (const size of [2000, 10, 20, 30]) busy.socket.push(Buffer.alloc(size));
+  light.socket.push(Buffer.alloc(7));
+  expect([busy.sizes, light.sizes]).toEqual([[2000], []]);
+  await expect.poll(() => [busy.sizes, light.sizes]).toEqual([[2000, 60], [7]]);
+  expect(busy.connection.fellBehind).toHaveBeenCalled();
+  expect(light.connection.fellBehind).not.toHaveBeenCalled();
+  busy.socket.push(Buffer.alloc(5));
+  await expect.poll(() => busy.sizes).toEqual([2000, 60, 5]);
 });

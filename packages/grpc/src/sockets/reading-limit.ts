@@ -1,9 +1,11 @@
 /**
- * Keeps event-loop iterations short when clients send faster than the process reads. A long iteration lets more input gather,
- * which makes the next one longer still, until ticks and the ends of WAL writes are seconds late. So once reading has gone on
- * for the budget's cap, the remaining connections wait for the next iteration. Those that have lately sent least go first.
+ * Keeps event-loop iterations short when clients send faster than the process reads. A write takes about six iterations of three
+ * members, so long ones would starve the calls that have begun for the sake of new ones. Once reading has used its share of an
+ * iteration, all connections therefore wait for their turn. Those that have lately sent least go first.
  */
 
+import { performance } from "node:perf_hooks";
+import type { TimeBudget } from "../core/time-budget.js";
 import { loopBudget } from "./loop-budget.js";
 import { setImmediate } from "./real-timers.js";
 
@@ -12,47 +14,72 @@ const unmeasuredBytesMax = 1024;
 
 export interface WaitingReader {
   /** About how many frames it has read lately. */
-  readonly recentFrames: number;
-  resume(): void;
+  recentFrames(nowMs: number): number;
+  /** Handles the input that the connection has left unread, and lets it read again. */
+  takeTurn(): void;
+}
+
+export interface ReadingPorts {
+  now(): number;
+  /** Runs `callback` at the end of this iteration, or of the next one if called from there. */
+  defer(callback: () => void): void;
+  readonly budget: Pick<TimeBudget, "maxMs" | "measure">;
 }
 
 export class ReadingLimit {
-  readonly #budget: { readonly capMs: number };
+  readonly #ports: ReadingPorts;
   /** When this iteration began to read. */
   #sinceMs: number | undefined;
   #unmeasuredBytes = 0;
-  readonly #waiting: WaitingReader[] = [];
+  #waiting: WaitingReader[] = [];
 
-  constructor(budget: { readonly capMs: number }) {
-    this.#budget = budget;
+  constructor(ports: ReadingPorts) {
+    this.#ports = ports;
   }
 
   /** With false, the connection must leave the chunk unread, and call `wait`. */
   admits(chunkBytes: number, nowMs: number): boolean {
-    if (this.#sinceMs !== undefined) return nowMs - this.#sinceMs < this.#budget.capMs;
+    if (this.#waiting.length > 0) return false;
+    if (this.#sinceMs !== undefined) return nowMs - this.#sinceMs < this.#shareMs;
     this.#unmeasuredBytes += chunkBytes;
     if (this.#unmeasuredBytes > unmeasuredBytesMax) {
       this.#unmeasuredBytes = 0;
       this.#sinceMs = nowMs;
-      setImmediate(this.#onIterationEnd);
+      this.#ports.defer(this.#onIterationEnd);
     }
     return true;
   }
 
   wait(reader: WaitingReader): void {
-    this.#waiting.push(reader);
+    // Raft's work and the responses of this iteration go first.
+    if (this.#waiting.push(reader) === 1) this.#ports.defer(() => this.#ports.defer(this.#giveTurns));
+  }
+
+  get #shareMs(): number {
+    return this.#ports.budget.maxMs("reading");
   }
 
   readonly #onIterationEnd = (): void => {
     this.#sinceMs = undefined;
-    if (this.#waiting.length === 0) return;
-    const waiting = this.#waiting.splice(0).sort((a, b) => a.recentFrames - b.recentFrames);
-    // Raft's work and the responses of this iteration go first.
-    setImmediate(() => {
-      for (const reader of waiting) reader.resume();
-    });
+  };
+
+  readonly #giveTurns = (): void => {
+    this.#ports.budget.measure();
+    const beganMs = this.#ports.now();
+    const waiting = this.#waiting
+      .splice(0)
+      .map((reader) => ({ reader, frames: reader.recentFrames(beganMs) }))
+      .sort((a, b) => a.frames - b.frames);
+    for (const [index, { reader }] of waiting.entries()) {
+      if (index === 0 || this.#ports.now() - beganMs < this.#shareMs) reader.takeTurn();
+      else this.wait(reader);
+    }
   };
 }
 
 /** Shared by all sockets of this process, as its event loop is. */
-export const readingLimit: ReadingLimit = new ReadingLimit(loopBudget);
+export const readingLimit: ReadingLimit = new ReadingLimit({
+  now: () => performance.now(),
+  defer: (callback) => void setImmediate(callback),
+  budget: loopBudget,
+});

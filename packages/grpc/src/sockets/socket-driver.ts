@@ -10,9 +10,8 @@ import type { Http2Connection } from "../core/connection.js";
 import { ChunkPool, type OutputChunk } from "../core/output.js";
 import { acceptPriority } from "./accept-priority.js";
 import { flushBatch } from "./flush-batch.js";
-import { loopBudget } from "./loop-budget.js";
 import type { NodeTimers } from "./node-timers.js";
-import { readingLimit } from "./reading-limit.js";
+import { readingLimit, type WaitingReader } from "./reading-limit.js";
 import { setImmediate, setTimeout } from "./real-timers.js";
 
 /** The pool of all sockets of this process: chunks are of Node's kind, so that writing them makes no copy. */
@@ -22,15 +21,16 @@ export const nodeChunkPool: ChunkPool = new ChunkPool((size) => Buffer.allocUnsa
 const goodbyeMs = 1000;
 /**
  * Node reads up to 32 chunks of a socket in a row, which may hold thousands of requests. After a chunk that reaches all
- * three of these limits, reading pauses until the next event-loop iteration. Other chunks of that size are read
- * while the share for reading lasts.
+ * three of these limits, reading pauses until the next event-loop iteration.
  */
 const heavyChunk = { bytes: 32 * 1024, frames: 256, ms: 1 } as const;
 
 /** The count of recent frames halves in this time. */
 const framesHalfLifeMs = 1000;
+/** A connection with so few recent frames has no backlog of its own. Its lag is not measured, so it is not refused for that. */
+const lightFramesMax = 64;
 
-export class SocketDriver {
+export class SocketDriver implements WaitingReader {
   readonly #socket: Socket;
   readonly #timers: NodeTimers;
   readonly #connection: Http2Connection;
@@ -42,6 +42,7 @@ export class SocketDriver {
   /** Reading is suspended for the connection's `readDelayMs`, after a heavy chunk, or for new connections. */
   #throttled = false;
   #ending = false;
+  #hasTurn = false;
   /** The connection's recent frames, as of the last time that it had to wait for the `readingLimit`. */
   readonly #recent = { frames: 0, frameCount: 0, atMs: 0 };
   readonly #onError: OnError | undefined;
@@ -77,24 +78,33 @@ export class SocketDriver {
   #onChunk(chunk: Uint8Array): void {
     if (this.#ending) return;
     const nowMs = this.#timers.now();
-    if (acceptPriority.isPausing) acceptPriority.afterPause(this.#putOff(chunk));
-    else if (readingLimit.admits(chunk.length, nowMs)) this.#onData(chunk, nowMs);
-    else {
-      this.#connection.fellBehind(nowMs);
-      readingLimit.wait({ recentFrames: this.#recentFrames(nowMs), resume: this.#putOff(chunk) });
-    }
-  }
-
-  /** Leaves the chunk in the socket. Returns the function that resumes reading. */
-  #putOff(chunk: Uint8Array): () => void {
+    if (this.#hasTurn || (!acceptPriority.isPausing && readingLimit.admits(chunk.length, nowMs)))
+      return this.#onData(chunk, nowMs);
     this.#throttled = true;
     this.#control();
     this.#socket.unshift(chunk);
-    return () => this.#resume();
+    this.#fellBehind(nowMs);
+    if (acceptPriority.isPausing) acceptPriority.afterPause(() => readingLimit.wait(this));
+    else readingLimit.wait(this);
+  }
+
+  /** `read` joins what the socket holds into one chunk, which over TLS may be hundreds of small records. */
+  takeTurn(): void {
+    if (this.#ending) return;
+    this.#fellBehind(this.#timers.now());
+    this.#throttled = false;
+    this.#hasTurn = true;
+    this.#socket.read();
+    this.#hasTurn = false;
+    if (!this.#ending) this.#control();
+  }
+
+  #fellBehind(nowMs: number): void {
+    if (this.recentFrames(nowMs) > lightFramesMax) this.#connection.fellBehind(nowMs);
   }
 
   /** New frames count as if they had arrived evenly since the last call. */
-  #recentFrames(nowMs: number): number {
+  recentFrames(nowMs: number): number {
     const recent = this.#recent;
     const { frameCount } = this.#connection;
     const halfLives = (nowMs - recent.atMs) / framesHalfLifeMs;
@@ -116,16 +126,12 @@ export class SocketDriver {
     }
     this.#receiving = false;
     const frames = this.#connection.frameCount - framesBefore;
-    acceptPriority.frames += frames;
+    if (acceptPriority.isInBurst) acceptPriority.readMs += this.#timers.now() - beganMs;
     if (this.#connection.readDelayMs > 0) this.#throttle(this.#connection.readDelayMs);
-    else if (bytes.length >= heavyChunk.bytes) this.#tookLargeChunk({ ms: this.#timers.now() - beganMs, frames });
+    else if (bytes.length >= heavyChunk.bytes && frames >= heavyChunk.frames) {
+      if (this.#timers.now() - beganMs >= heavyChunk.ms) this.#throttle(0);
+    }
     this.flush();
-  }
-
-  #tookLargeChunk({ ms, frames }: { readonly ms: number; readonly frames: number }): void {
-    loopBudget.charge("reading", ms);
-    const isHeavy = ms >= heavyChunk.ms && frames >= heavyChunk.frames;
-    if (isHeavy || loopBudget.leftMs("reading") <= 0) this.#throttle(0);
   }
 
   #throttle(delayMs: number): void {

@@ -142,8 +142,7 @@ export class TlsAcceptor {
     const leave = this.#queue.add(socket.remoteAddress ?? "", () => {
       this.#queued.delete(socket);
       if (socket.destroyed) return;
-      // A handshake needs short iterations as much as an accept does.
-      acceptPriority.accepted();
+      acceptPriority.beganHandshake();
       stopReading();
       this.#begin(socket);
     });
