@@ -12,6 +12,7 @@ import type { AuthTable, Sender } from "@etcd-ts/store";
 import type { ProposalOutcome } from "../consensus/proposals.js";
 import type { Logger } from "../env.js";
 import type { Refusal } from "../refusal.js";
+import type { TimedCall } from "../scheduler/overload.js";
 import type { Passwords, Refused } from "./passwords.js";
 import type { Tokens, WaitForIndex } from "./tokens.js";
 
@@ -89,6 +90,11 @@ export class Authentication {
   async hashPassword(name: string, password: string): Promise<Hashed | Refused> {
     const result = await this.#ports.passwords.hash(name, password);
     return "refusal" in result ? result : { ...result, password: "" };
+  }
+
+  /** @internal See `Passwords.refusesEarly`. */
+  refusesLoginEarly(request: TimedCall): boolean {
+    return this.#ports.passwords.refusesEarly(request);
   }
 
   /** Issues a token if the password is right. */

@@ -61,6 +61,11 @@ export class Passwords {
     });
   }
 
+  /** In an overload, refuses a sign-in that has been unread for too long. Returns true then. */
+  refusesEarly(request: TimedCall): boolean {
+    return this.#overload?.rule.refusesEarly(request, 0) === true;
+  }
+
   /**
    * Whether the password is the one that was hashed. It takes as long when there is no hash. Nothing is compared for a
    * `request` that has ended while it waited: otherwise clients that time out and retry would never reach the front.
@@ -109,7 +114,7 @@ export class Passwords {
   }
 
   #handOver(): void {
-    const next = this.#waiting.shift();
+    const next = this.#running > this.#bcrypt.parallelMax ? undefined : this.#waiting.shift();
     if (next === undefined) {
       this.#running--;
       return;

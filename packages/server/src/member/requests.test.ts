@@ -159,6 +159,27 @@ test.each([
   expect(requester.told).toEqual(Array(10).fill("answered"));
 });
 
+test("gets of large values share the budget of an iteration by flow, so one of another client passes them", () => {
+  const get = (name) => ({
+    ...anyGet,
+    read: () => ({ kind: "range" }),
+    answer: () => void requester.told.push(name),
+    responseBytes: 16_384,
+  });
+  for (let count = 0; count < 1000; count++) requests.read(Object.assign(requester, { flow: "busy" }), get("busy"));
+  requests.read(Object.assign(new FakeRequestContext(), { flow: "light" }), get("light"));
+  expect(requester.told).toHaveLength(64 + 32);
+  const perIteration = [];
+  while (deferred.length > 0) {
+    const before = requester.told.length;
+    for (const callback of deferred.splice(0)) callback();
+    perIteration.push(requester.told.length - before);
+  }
+  expect(Math.max(...perIteration)).toBe(32);
+  expect(requester.told).toHaveLength(1001);
+  expect(requester.told.indexOf("light")).toBeLessThan(110);
+});
+
 test("a get waits for its row on the disk, and holds up no other", () => {
   isCold = true;
   const answer = (value) => void requester.told.push(value);

@@ -20,7 +20,7 @@ import type { ReadTimes, ReadType } from "../metrics/read-times.js";
 import type { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import { FairQueue, memberFlow } from "../scheduler/fair-queue.js";
 import { keptBytesBudget } from "../scheduler/kept-bytes.js";
-import { getBlocksPerIteration, keptRequests, longReads, waitLimits } from "../scheduler/limits.js";
+import { getBlocksPerIteration, getResponses, keptRequests, longReads, waitLimits } from "../scheduler/limits.js";
 import { Overload } from "../scheduler/overload.js";
 import type { Scheduler, WorkQueue } from "../scheduler/scheduler.js";
 import { runSlices, unitSlices } from "../scheduler/slices.js";
@@ -52,6 +52,8 @@ export interface ShortRead<Result> extends Read {
   fetch?(fetches: Fetches): void;
   read(): Result | Refused;
   answer(result: Result): void;
+  /** @internal What `answer` has sent. */
+  readonly responseBytes?: number;
 }
 
 /** A read that may take long; it is done in slices between other work. */
@@ -90,12 +92,11 @@ export class Requests {
   readonly #ports: RequestPorts;
   readonly #longReads: LongReads;
   readonly #ranges: Overload;
-  /** Gets wait in no queue, so only their time in sockets counts. */
   readonly #gets: Overload;
   /** Counts the reads that wait for their confirmation or for the disk. */
   readonly #waitingReads: ByteBudget;
   readonly #waitingWrites = new SlabAllocator(waitingSlabBytes);
-  /** Blocks that gets have decoded in this event-loop iteration. */
+  /** Blocks that gets have decoded in this event-loop iteration. Their responses count as blocks too. */
   #decodedBlocks = 0;
   #fetchingGets = 0;
   #serializableAtMs = Number.NEGATIVE_INFINITY;
@@ -160,10 +161,9 @@ export class Requests {
 
   /** `answer` is called at once, or when the read is confirmed. Refusals go to the requester. */
   read<Result>(requester: RequestContext, read: ShortRead<Result>): void {
-    if (this.#gets.concerns(requester)) {
-      if (this.#gets.refusesEarly(requester, 0)) return;
-      this.#gets.served(requester.arrivedMs);
-    }
+    const { gets } = this.#ports.scheduler.queues;
+    if (this.#gets.concerns(requester) && this.#gets.refusesEarly(requester, gets.depth(requester.flow ?? memberFlow)))
+      return;
     if (read.isSerializable) {
       this.#serializableAtMs = this.#ports.clock.now();
       this.#readSoon(requester, read);
@@ -181,7 +181,7 @@ export class Requests {
     const begin = (): void =>
       read.type === "RangeStream"
         ? this.withinShare(requester, read.keptBytes, start)
-        : this.#inTime(this.#ranges, requester, read.keptBytes, start);
+        : this.#inTime("reads", this.#ranges, requester, read.keptBytes, start);
     if (!read.isSerializable) return this.confirm(requester, begin, read.type, read.keptBytes);
     this.#serializableAtMs = this.#ports.clock.now();
     begin();
@@ -202,14 +202,20 @@ export class Requests {
   }
 
   /** As `withinShare`, under the overload rule. */
-  #inTime(overload: Overload, requester: RequestContext, keptBytes: number, begin: () => void): void {
+  #inTime(
+    name: "gets" | "reads",
+    overload: Overload,
+    requester: RequestContext,
+    keptBytes: number,
+    begin: () => void,
+  ): void {
     const { clock, scheduler } = this.#ports;
-    const { reads } = scheduler.queues;
+    const queue = scheduler.queues[name];
     const queuedMs = clock.now();
-    this.#schedule(reads, requester, keptBytes, begin, () =>
+    this.#schedule(queue, requester, keptBytes, begin, () =>
       overload.begins(requester, queuedMs, clock.now(), {
-        all: reads.depth(),
-        ofFlow: reads.depth(requester.flow ?? memberFlow),
+        all: queue.depth(),
+        ofFlow: queue.depth(requester.flow ?? memberFlow),
       }),
     );
   }
@@ -270,7 +276,7 @@ export class Requests {
         requester.failed(error);
       }
     };
-    this.#inTime(this.#ports.writes.overload, requester, keptBytes, () => {
+    this.#inTime("reads", this.#ports.writes.overload, requester, keptBytes, () => {
       let isChecked = false;
       const checked: typeof finish = (result) => {
         isChecked = true;
@@ -373,14 +379,17 @@ export class Requests {
     requester.refuse(refusal);
   }
 
-  /** Gets run at once, unless their row is on the disk or those of this iteration have decoded many blocks. */
+  /** Gets run at once, unless their row is on the disk or those of this iteration have decoded or sent much. */
   #readSoon<Result>(requester: RequestContext, read: ShortRead<Result>): void {
     const backend = this.#ports.backend();
     if (backend.isCold?.() === true && this.#waitsForDisk(requester, read)) return;
-    if (this.#decodedBlocks >= getBlocksPerIteration) return this.#scheduleGet(requester, read);
+    if (this.#decodedBlocks >= getBlocksPerIteration || this.#ports.scheduler.queues.gets.depth() > 0)
+      return this.#scheduleGet(requester, read);
     const before = backend.blockReads?.() ?? 0;
     this.#readNow(requester, read);
-    const blocks = (backend.blockReads?.() ?? 0) - before;
+    const { responseBytes = 0 } = read;
+    const sentBlocks = responseBytes < getResponses.bytesMin ? 0 : responseBytes / getResponses.bytesPerBlock;
+    const blocks = (backend.blockReads?.() ?? 0) - before + sentBlocks;
     if (blocks > 0 && this.#decodedBlocks === 0) this.#ports.clock.defer(this.#forgetDecodedBlocks);
     if (blocks > 0) this.#decodedBlocks += blocks;
   }
@@ -414,7 +423,10 @@ export class Requests {
   }
 
   #scheduleGet<Result>(requester: RequestContext, read: ShortRead<Result>): void {
-    this.#schedule(this.#ports.scheduler.queues.gets, requester, read.keptBytes, () => this.#readNow(requester, read));
+    this.#inTime("gets", this.#gets, requester, read.keptBytes, () => {
+      this.#readNow(requester, read);
+      this.#ports.scheduler.chargeLater((read.responseBytes ?? 0) / getResponses.bytesPerMs);
+    });
   }
 
   #readNow<Result>(requester: RequestContext, read: ShortRead<Result>): void {
@@ -437,6 +449,7 @@ export class Requests {
       const { beganMs } = times;
       slow.read(requester.call, { operation: "range", request: () => read.describe(), arrivedMs, beganMs, ms });
     }
+    this.#gets.served(arrivedMs + ms);
     read.answer(result);
   }
 

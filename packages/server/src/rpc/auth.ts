@@ -17,7 +17,7 @@ import { type Handler, type Handlers, unary } from "./method.js";
 export interface AuthMember {
   readonly clock: Clock;
   readonly auth: Pick<AuthTable, "revision" | "storedBytes">;
-  readonly authentication: Pick<Authentication, "login" | "hashPassword">;
+  readonly authentication: Pick<Authentication, "login" | "refusesLoginEarly" | "hashPassword">;
   readonly headers: Pick<MemberHeaders, "parts" | "fields">;
   readonly requests: Pick<Requests, "write">;
 }
@@ -48,6 +48,7 @@ export function authServices(member: AuthMember): Handlers {
     proposing(propose, auth.roleGrantPermission, InternalField.authRoleGrantPermission),
     proposing(propose, auth.roleRevokePermission, InternalField.authRoleRevokePermission),
     unary(auth.authenticate, (context, { name, password }, respond) => {
+      if (member.authentication.refusesLoginEarly(context)) return;
       const compared = comparedPart(password);
       const find = (): Promise<Login> => member.authentication.login(name, compared, context);
       // A string takes up to two bytes for each character.

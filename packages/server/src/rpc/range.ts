@@ -59,6 +59,7 @@ export function range(member: KvMember, context: Context, bytes: Uint8Array): vo
 /** A get of one key, its record whole. */
 class Get implements ShortRead<RangeResult> {
   readonly isSerializable: boolean;
+  responseBytes = 0;
   readonly #member: KvMember;
   readonly #context: Context;
   /** The key is held as a latin1 string. */
@@ -98,18 +99,20 @@ class Get implements ShortRead<RangeResult> {
   }
 
   answer(result: RangeResult): void {
-    respondToRange(this.#member, this.#context, result);
+    this.responseBytes = respondToRange(this.#member, this.#context, result);
   }
 }
 
-/** The result is encoded before this returns. */
-function respondToRange(member: KvMember, { call }: Context, result: RangeResult): void {
+/** The result is encoded before this returns. Returns its size. */
+function respondToRange(member: KvMember, { call }: Context, result: RangeResult): number {
   const header = member.headers.parts;
+  const sizeBytes = sizeRangeResponse(header, result);
   respondResult(
     call,
     result,
-    sizeRangeResponse(header, result),
+    sizeBytes,
     (target, offset, splices) => encodeRangeResponse(header, result, target, offset, splices),
     member.mvcc.pieces,
   );
+  return sizeBytes;
 }

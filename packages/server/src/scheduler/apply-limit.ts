@@ -6,7 +6,7 @@
 import { writes } from "./limits.js";
 
 /** The speed of apply is averaged over about so many windows. */
-const windowsAveraged = 4;
+const windowsAveraged = 16;
 
 export class ApplyLimit {
   readonly #msMax: number;

@@ -14,6 +14,8 @@ export const sliceUnits = 4000;
 
 /** Once the gets of an iteration have decoded so many blocks, which takes some milliseconds, further ones are queued. */
 export const getBlocksPerIteration = 64;
+/** Sending so many bytes takes about as long as decoding a block. Smaller responses than `bytesMin` are not counted. */
+export const getResponses = { bytesPerBlock: 16_384, bytesPerMs: 262_144, bytesMin: 1024 } as const;
 
 export interface QueueLimits {
   /** Waiting requests at which the queue is full. */
@@ -111,8 +113,9 @@ export const fullQueue = { flowShare: 0.01, overflow: 1.25 } as const;
 export const overload = {
   /** A call must begin within this share. The rest is for serving it, and for its response to arrive. */
   waitShare: 0.33,
-  /** The same for a call with nothing ahead of it, of which only the time in its socket counts. */
-  unreadShare: 0.5,
+  /** Of the calls with nothing ahead of them, all are served that were unread for the first share, and none after the second. */
+  unreadShareMin: 0.2,
+  unreadShareMax: 0.67,
   /** A queue, or the log, is blamed for a failed call that has spent this share in it. The write window then aims at it. */
   blamedShare: 0.25,
   /** A call has failed in a stall, and not in an overload, if it overlaps a time of this length without a served call. */
@@ -149,8 +152,6 @@ export const writes = {
   largeBytes: 100_000,
   /** The window counts as shared for this long after writes of two flows were seen. */
   sharedForMs: 3000,
-  /** In an overload, the window may shrink to so many small writes. */
-  overloadedCountMin: 32,
   /** Room beside the window for flows that have nothing waiting. */
   expressBytesMax: 32_768,
   /** No write is proposed while more committed entries than this are not applied; see `waitLimits`. */

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { Overload } from "./overload.js";
 import { SimulatedMember } from "./testing/simulated-member.js";
 
 /** Both kinds have a capacity of about 500 a second. The bytes of 16,000 grants fit into the largest window. */
@@ -165,5 +166,27 @@ describe.each([
     member.run(32_000);
     expect(count(surge, "refused")).toBeGreaterThan(1000);
     expect(results(member.calls.filter(({ arrivedMs }) => arrivedMs > 14_000))).toEqual(["ok"]);
+  });
+});
+
+describe("calls that have waited in their socket", () => {
+  const unread = (arrivedMs, unreadMs, ms = timeoutMs) => ({
+    timeoutMs: ms,
+    startedMs: arrivedMs - unreadMs,
+    arrivedMs,
+    ended: false,
+    refuse() {},
+  });
+  const admitted = (rule, call) =>
+    Array.from({ length: 1000 }, () => rule.refusesEarly(call, 0)).filter((is) => !is).length;
+
+  test("are all admitted until calls have kept expiring there, and then fewer the longer they have waited", () => {
+    const rule = new Overload("gets");
+    expect(admitted(rule, unread(5000, 1900))).toBe(1000);
+    expect(admitted(rule, unread(5000, 2000))).toBe(1000);
+    expect(admitted(rule, unread(5700, 2000))).toBe(0);
+    const counts = [400, 600, 1000, 1400].map((ms) => admitted(rule, unread(5800, ms)));
+    expect(counts).toEqual([1000, 487, 48, 0]);
+    expect(admitted(rule, unread(5800, 4000, 5000))).toBe(1000);
   });
 });

@@ -50,6 +50,8 @@ export class Overload {
   #untilMs = 0;
   /** The calls that were refused since `#untilMs` was set, less those that were served. */
   #surplus = 0;
+  /** The shares of admission that late calls have collected. One is admitted whenever they add up to 1. */
+  #admissions = 0;
   /** The first of the calls that have lately failed outside an overload. */
   #firstMiss: { readonly startedMs: number; readonly timeoutMs: number } | undefined;
   /** The calls that were served since a time. The older half is forgotten whenever they span a whole deadline. */
@@ -82,10 +84,29 @@ export class Overload {
    */
   refusesEarly(call: TimedCall, ahead: number): boolean {
     const { arrivedMs, timeoutMs = Number.POSITIVE_INFINITY } = call;
-    if (arrivedMs - startOf(call) >= timeoutMs) this.missed(call, arrivedMs);
-    if (ahead > 0)
-      return this.#refuses(call, arrivedMs, arrivedMs + this.#msFor(ahead) - startOf(call), overload.waitShare);
-    return this.#refuses(call, arrivedMs, arrivedMs - startOf(call), overload.unreadShare);
+    const unreadMs = arrivedMs - startOf(call);
+    // Reading has been behind for all that time, which no stall explains.
+    if (unreadMs >= timeoutMs) this.#countMiss(startOf(call), timeoutMs, arrivedMs);
+    if (!this.#covers(call, arrivedMs)) return false;
+    const isLate =
+      ahead > 0
+        ? unreadMs + this.#msFor(ahead) > timeoutMs * overload.waitShare
+        : !this.#admitsUnread(unreadMs / timeoutMs);
+    if (isLate) this.#refuse(call, timeoutMs, arrivedMs);
+    return isLate;
+  }
+
+  /**
+   * Admits fewer calls the longer they were unread. With one threshold, the member would serve everything that it reads until
+   * it is seconds behind, and then nothing.
+   */
+  #admitsUnread(share: number): boolean {
+    const { unreadShareMin: min, unreadShareMax: max } = overload;
+    if (share <= min) return true;
+    this.#admissions += Math.max(0, (max - share) / (max - min)) ** 3;
+    if (this.#admissions < 1) return false;
+    this.#admissions--;
+    return true;
   }
 
   /** To be called when a call leaves its queue. Returns false if it has ended, or is refused now. */
@@ -96,8 +117,11 @@ export class Overload {
     if (call.ended && waitedMs >= elapsedMs * overload.blamedShare) this.missed(call, nowMs);
     if (call.ended) return false;
     // Nothing could be served instead of the last call. A flow's only call has delayed nobody, so only this queue counts for it.
-    if (others.all === 0) return true;
-    return !this.#refuses(call, nowMs, others.ofFlow > 0 ? elapsedMs : nowMs - queuedMs, overload.waitShare);
+    if (others.all === 0 || !this.#covers(call, nowMs)) return true;
+    const { timeoutMs = 0 } = call;
+    if ((others.ofFlow > 0 ? elapsedMs : nowMs - queuedMs) <= timeoutMs * overload.waitShare) return true;
+    this.#refuse(call, timeoutMs, nowMs);
+    return false;
   }
 
   /** A call has been served. */
@@ -127,7 +151,10 @@ export class Overload {
     // A cancellation says nothing about the calls that wait until their deadline.
     if (timeoutMs === undefined || nowMs - startedMs < timeoutMs * overload.sameDeadline) return;
     // The backlog of a stall may clear by itself, and refusals would then only add to its failures. Later calls show whether it does.
-    if (this.pausedShare(call, nowMs) >= overload.stalledShare) return;
+    if (this.pausedShare(call, nowMs) < overload.stalledShare) this.#countMiss(startedMs, timeoutMs, nowMs);
+  }
+
+  #countMiss(startedMs: number, timeoutMs: number, nowMs: number): void {
     const missedMs = this.missedMsAt(nowMs);
     // A short deadline says nothing about calls that wait for longer.
     if (timeoutMs < missedMs * overload.sameDeadline) return;
@@ -153,11 +180,11 @@ export class Overload {
     return nowMs <= startedMs ? 1 : this.#pauses.longestMs(startedMs, nowMs) / (nowMs - startedMs);
   }
 
-  /** Refuses the call if the rule covers it, and `waitMs` is more than that share of its deadline. */
-  #refuses(call: TimedCall, nowMs: number, waitMs: number, share: number): boolean {
-    const { timeoutMs } = call;
-    if (timeoutMs === undefined || timeoutMs * overload.sameDeadline > this.missedMsAt(nowMs)) return false;
-    if (waitMs <= timeoutMs * share) return false;
+  #covers({ timeoutMs }: TimedCall, nowMs: number): boolean {
+    return timeoutMs !== undefined && timeoutMs * overload.sameDeadline <= this.missedMsAt(nowMs);
+  }
+
+  #refuse(call: TimedCall, timeoutMs: number, nowMs: number): void {
     // A client that retries at once would keep the member busy with refusals if they came at once.
     const startedMs = startOf(call);
     const fullDelayMs = timeoutMs * (1 - overload.waitShare);
@@ -166,7 +193,6 @@ export class Overload {
     if (this.#refusals !== undefined) this.#refusals.value++;
     this.#metrics?.overloadedAtMs.set(this.#kind, nowMs);
     call.refuse(overloaded, dueMs);
-    return true;
   }
 
   #prolong(nowMs: number): void {

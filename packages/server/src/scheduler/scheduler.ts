@@ -57,6 +57,8 @@ export class Scheduler {
   #turnMs: number = sliceMs;
   /** What the running work has reserved with `reserveSlice`. */
   #reservedMs = 0;
+  /** What the running work has charged with `chargeLater`. */
+  #laterMs = 0;
   #isWorking = false;
   #isDue = false;
 
@@ -77,6 +79,11 @@ export class Scheduler {
   reserveSlice(): number {
     this.#reservedMs = Math.max(sliceMs, this.#turnMs - this.#usedMs);
     return this.#reservedMs;
+  }
+
+  /** For queued work that causes more, such as sending its response. */
+  chargeLater(ms: number): void {
+    this.#laterMs += ms;
   }
 
   #addQueue(name: WorkQueueName, waiting: FairQueue<() => void>): WorkQueue {
@@ -155,13 +162,14 @@ export class Scheduler {
     const beganMs = this.#clock.now();
     this.#isWorking = true;
     this.#reservedMs = 0;
+    this.#laterMs = 0;
     try {
       work();
     } finally {
       this.#isWorking = false;
     }
     const costMs = Math.max(this.#clock.now() - beganMs, lane.costMsMin, this.#reservedMs);
-    this.#usedMs += costMs * (lane.chargedShare ?? 1);
-    return costMs;
+    this.#usedMs += costMs * (lane.chargedShare ?? 1) + this.#laterMs;
+    return costMs + this.#laterMs;
   }
 }

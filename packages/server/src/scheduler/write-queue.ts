@@ -176,7 +176,7 @@ export class WriteQueue {
     const idleMs = this.#clock.idleMs?.() ?? 0;
     const isIdle = idleMs - this.#ticked.idleMs > (nowMs - this.#ticked.nowMs) / 2;
     this.#ticked = { nowMs, idleMs };
-    this.#window.tick(this.overload.missedMsAt(nowMs), isIdle);
+    this.#window.tick(this.overload.missedMsAt(nowMs));
     this.#applyLimit.tick({ isIdleWithBacklog: isIdle && this.#waiting.depth > 0 });
     this.drain();
   }

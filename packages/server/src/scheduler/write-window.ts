@@ -29,7 +29,6 @@ export class WriteWindow {
   readonly #heartbeatMs: number;
   /** The latency to aim at in an overload, and otherwise 0. */
   #overloadTargetMs = 0;
-  #isIdle = false;
 
   constructor(heartbeatMs: number) {
     this.#heartbeatMs = heartbeatMs;
@@ -41,12 +40,11 @@ export class WriteWindow {
     return this.shares.hasGreedyFlow ? this.#sharedBytes : Math.max(this.#sharedBytes, writes.evenWindowBytesMin);
   }
 
-  /** See `Overload.missedMsAt`. `isIdle` says whether the event loop was mostly idle since the last tick. */
-  tick(missedMs: number, isIdle: boolean): void {
+  /** See `Overload.missedMsAt`. */
+  tick(missedMs: number): void {
     const targetMs = missedMs * overload.blamedShare;
     // A client whose deadlines are too short for the cluster must not slow the others down.
     this.#overloadTargetMs = targetMs < this.#heartbeatMs ? 0 : targetMs;
-    this.#isIdle = isIdle;
   }
 
   /** Another flow has written at that time. */
@@ -74,11 +72,8 @@ export class WriteWindow {
     }
     this.#adjustedAtMs = nowMs;
     const fitting = Math.min((inFlightBytes * targetMs) / latencyMs, 2 * bytes);
-    const isOverloaded = this.#overloadTargetMs > 0;
-    const fewBytes = isOverloaded && !this.#isIdle ? writes.overloadedCountMin * write.bytes : windowBytesMin;
-    const leastBytes = Math.min(windowBytesMin, fewBytes);
     // In an overload a round trip takes long, so there is no time for small steps.
-    const step = isOverloaded ? 1 / 2 : 1 / 4;
-    this.#sharedBytes = Math.min(Math.max(bytes + (fitting - bytes) * step, leastBytes), windowBytesMax);
+    const step = this.#overloadTargetMs > 0 ? 1 / 2 : 1 / 4;
+    this.#sharedBytes = Math.min(Math.max(bytes + (fitting - bytes) * step, windowBytesMin), windowBytesMax);
   }
 }

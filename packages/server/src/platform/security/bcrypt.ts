@@ -1,5 +1,6 @@
 /** Decides where passwords are hashed and compared, and how many at once. */
 
+import { performance } from "node:perf_hooks";
 import type { hash, verify } from "@node-rs/bcrypt";
 import type { Bcrypt } from "../../env.js";
 import { hasRoomForThread } from "../lmdb/lmdb-map-size.js";
@@ -18,6 +19,7 @@ const portableThreads = new BcryptThreads("bcryptjs");
 const poolJobsMax = 2;
 /** A thread takes about 8 MB, so all of them take a sixteenth of the memory at most. */
 const memoryBytesPerJob = 128 << 20;
+const limitsKeptMs = 1000;
 
 let poolJobs = 0;
 /** Jobs for which no thread could be started. `parallelMax` limits their number. */
@@ -25,11 +27,14 @@ const poolWaiters: (() => void)[] = [];
 
 /** One job runs on each core. `memoryLimitBytes` is `--memory-limit-bytes`. */
 export function createNodeBcrypt(memoryLimitBytes = 0): Bcrypt {
-  let parallelMax: number | undefined;
+  let parallelMax = 1;
+  let computedAtMs = Number.NEGATIVE_INFINITY;
   return {
-    // It is computed at the first use, so that a start reads no more files.
+    // It is computed when it is used, so that a start reads no more files, and because a container's limits can change.
     get parallelMax() {
-      parallelMax ??= parallelJobs(usableCores(), memoryLimitBytes || memoryBytes());
+      if (performance.now() - computedAtMs < limitsKeptMs) return parallelMax;
+      computedAtMs = performance.now();
+      parallelMax = parallelJobs(usableCores(), memoryLimitBytes || memoryBytes());
       return parallelMax;
     },
     hash: (password, cost) => run((hasher) => hasher.hash(password, cost)),
