@@ -116,8 +116,10 @@ test("startMember fills in settings and parts of the environment that were added
   if (loaded.kind !== "run") throw new Error(loaded.kind);
   const { auditLog, backupDir, enableConsole, tracing, log, ...config } = loaded.config;
   const { bcrypt, openJwtKey, ...env } = createNodeEnv({ logLevel: "error" });
-  const etcd = await startMember({ ...config, log: { level: log.level, format: log.format } }, { env });
+  const given = { ...config, leaderTakeover: undefined, log: { level: log.level, format: log.format } };
+  const etcd = await startMember(given, { env });
   try {
+    expect(etcd.member.settings.leaderTakeover).toBe(true);
     const body = JSON.stringify({ name: "someone", password: "secret" });
     expect((await fetch(`${etcd.clientUrls[0]}/v3/auth/user/add`, { method: "POST", body })).status).toBe(200);
     const metrics = await (await fetch(`${etcd.clientUrls[0]}/metrics`)).text();

@@ -139,7 +139,6 @@ async function openUnderLock(
   const mayBlockLoop = (): boolean =>
     member === undefined ? foundsAlone(config) : isAlone(member.membership, member.memberId);
   const env = withDatabaseDefaults(given, memoryLimits?.totalBytes, mayBlockLoop);
-  const writeRecordBytesMax = options.limits?.writeRecordBytes ?? plan.writeRecordBytes;
   const walDirectory = config.walDir ?? `${memberDirectory}/wal`;
   const walSize = fitWalToDisk(env, config, walDirectory);
   const fitted = { ...options, limits: { ...walSize, ...options.limits } };
@@ -178,7 +177,7 @@ async function openUnderLock(
     live,
     data: new DataStateKeeper(env, memberDirectory, recorded),
     makeLive,
-    settings: { ...settingsOf(config, fitted.limits), logMemoryBytesMax: plan.raftLogBytes, writeRecordBytesMax },
+    settings: settingsOf(config, plan, fitted.limits),
     raft: makeRaft(env, config, log, options.limits),
     watch: options.limits?.watch ?? {},
     ...secondDatabases(withOwner(env, log.wal.metadata), memberDirectory, commitBytes),
@@ -272,7 +271,7 @@ function storageSettings(plan: MemoryPlan, options: BootstrapOptions): Pick<Stor
   };
 }
 
-function settingsOf(config: MemberConfig, memberLimits: MemberLimits = {}): MemberSettings {
+function settingsOf(config: MemberConfig, plan: MemoryPlan, memberLimits: MemberLimits): MemberSettings {
   return {
     heartbeatMs: config.heartbeatMs,
     electionTicks: electionTicksOf(config),
@@ -280,9 +279,11 @@ function settingsOf(config: MemberConfig, memberLimits: MemberLimits = {}): Memb
     snapshotCount: config.snapshotCount,
     snapshotCatchupEntries: config.snapshotCatchupEntries,
     maxWals: config.maxWals,
-    maxWalBytes: memberLimits.walBytesMax ?? config.maxWalBytes ?? 0,
+    maxWalBytes: memberLimits.walBytesMax ?? config.maxWalBytes,
     // The WAL of a member in memory keeps nothing.
     walCatchUpBytesMax: config.memory ? 0 : memberLimits.walCatchUpBytesMax,
+    logMemoryBytesMax: plan.raftLogBytes,
+    writeRecordBytesMax: memberLimits.writeRecordBytes ?? plan.writeRecordBytes,
     quotaBackendBytes: config.quotaBackendBytes,
     compactionBatchLimit: config.compactionBatchLimit || limits.compactionBatchLimit,
     compactionSleepMs: config.compactionSleepIntervalMs || limits.compactionSleepMs,
@@ -291,7 +292,7 @@ function settingsOf(config: MemberConfig, memberLimits: MemberLimits = {}): Memb
     warningApplyMs: config.warningApplyMs,
     warningUnaryRequestMs: config.warningUnaryRequestMs,
     applyUnitsPerTurn: memberLimits.applyUnitsPerTurn ?? applyUnitsPerTurn,
-    pacing: config.followerPacing === false ? noPacing : (memberLimits.pacing ?? pacingLimits),
+    pacing: config.followerPacing ? (memberLimits.pacing ?? pacingLimits) : noPacing,
     leaderPriority: config.leaderPriority,
     leaderTakeover: config.leaderTakeover,
     hastensFirstElection: config.initialElectionTickAdvance,

@@ -77,7 +77,7 @@ async function restoreUnderLock(env: Env, config: MemberConfig): Promise<void> {
   logger.log("info", `restoring ${what}`);
   const options = { identityFile: config.restoreIdentityFile || undefined, scratchParent: staging };
   try {
-    await Repository.use(config.restoreFrom ?? "", options, async (backups) => {
+    await Repository.use(config.restoreFrom, options, async (backups) => {
       await refuseFile(env, backups.store.directory);
       const { point, fingerprint, bumpRevision } = await findFoundingBackup(backups, {
         history: config.restoreHistory || undefined,

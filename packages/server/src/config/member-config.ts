@@ -8,8 +8,79 @@ import type { LogOutput, LogRotation } from "./log-settings.js";
 export type LogLevelName = "debug" | "info" | "warn" | "error" | "panic" | "fatal";
 export type TlsVersion = "TLS1.2" | "TLS1.3";
 
-/** All that a member is configured with: flags, variables and file, checked and parsed. */
-export interface MemberConfig {
+/**
+ * All that a member is configured with: flags, variables and file, checked and parsed. No field is optional, so that a
+ * flag which is not passed on does not compile.
+ */
+export interface MemberConfig extends BaseConfig {
+  /** If it is not positive, the container's limit or the machine's memory applies. */
+  readonly memoryLimitBytes: number;
+
+  /** With 0, the limit is 1 GB, or more if `maxWals` keeps more. */
+  readonly maxWalBytes: number;
+  readonly followerPacing: boolean;
+  readonly leaderPriority: number;
+  readonly leaderTakeover: boolean;
+  /** Whether the member serves clients while it is a learner. */
+  readonly replica: boolean;
+
+  /** Whether other processes that ask for it may listen at the same TCP ports. */
+  readonly socketReusePort: boolean;
+
+  /** Without it, members are managed by hand. */
+  readonly join: JoinConfig | undefined;
+  /** Whether a voter without data may join the cluster that knows it. */
+  readonly unsafeRejoin: boolean;
+
+  /** The database is defragmented at start if that frees this many bytes; 0 turns that off. */
+  readonly bootstrapDefragThresholdBytes: number;
+
+  /** With 0, the memory decides the limit. */
+  readonly maxClientConnections: number;
+  /** 0 means no limit. */
+  readonly maxConnectionsPerAddress: number;
+
+  /** Compacts near a quota, defragments, and disarms NOSPACE. */
+  readonly autoMaintenance: boolean;
+  /** If it is empty, authentication is left as it is. */
+  readonly initialRootPasswordFile: string;
+  /** The number of milliseconds between two background checks of all rows; 0 means never. */
+  readonly scrubIntervalMs: number;
+
+  readonly enableConsole: boolean;
+  /** The metrics show this many of the largest prefixes. With 0, they are not measured. */
+  readonly metricsLargestPrefixes: number;
+
+  /** `stderr` or a path; "" = none. */
+  readonly auditLog: string;
+  /** If it is empty, the member takes no backups. */
+  readonly backupDir: string;
+  /** If it is empty, no command copies the backups. */
+  readonly backupCopyCommand: string;
+  /** With 0, the limit depends on the size of the file. */
+  readonly backupCopyTimeoutMs: number;
+  readonly backupIntervalMs: number;
+  /** With 0, all backups are kept. */
+  readonly backupRetentionMs: number;
+  /** Where the leader ships changes continuously; "" = nowhere. */
+  readonly backupUrl: string;
+  /** The files in `backupUrl` are encrypted for these age public keys. Without any, they are not encrypted. */
+  readonly backupRecipients: readonly string[];
+  /** The backups that a founder without data starts from; "" = it starts empty. */
+  readonly restoreFrom: string;
+  /** If it is empty, the only current history is restored. */
+  readonly restoreHistory: string;
+  readonly restoreIdentityFile: string;
+  /** With 0, the latest revision is restored. */
+  readonly restoreRevision: number;
+  /** Chooses the state to restore by a time with its zone, instead of by revision. It is empty if no time was given. */
+  readonly restoreTime: string;
+  /** It is undefined if tracing is off. */
+  readonly tracing: TracingConfig | undefined;
+}
+
+/** The settings that a program must give to `startMember`. A new field here would break those programs. */
+export interface BaseConfig {
   readonly name: string;
   /** Directory of the data. Not used when `memory` is set. */
   readonly dataDir: string;
@@ -17,37 +88,23 @@ export interface MemberConfig {
   readonly walDir: string | undefined;
   /** Keep everything in memory. */
   readonly memory: boolean;
-  /** If it is absent or not positive, the container's limit or the machine's memory applies. */
-  readonly memoryLimitBytes?: number;
 
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;
   /** With 0, all segments are kept. */
   readonly maxWals: number;
-  /** If it is 0 or absent, the limit is 1 GB, or more if `maxWals` keeps more. */
-  readonly maxWalBytes?: number;
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly initialElectionTickAdvance: boolean;
   readonly preVote: boolean;
-  /** The default is true. */
-  readonly followerPacing?: boolean;
-  /** The default is 0. */
-  readonly leaderPriority?: number;
-  /** The default is true. */
-  readonly leaderTakeover?: boolean;
   readonly strictReconfigCheck: boolean;
   readonly maxLearners: number;
-  /** Whether the member serves clients while it is a learner. The default is false. */
-  readonly replica?: boolean;
 
   readonly listenPeerUrls: readonly MemberUrl[];
   readonly listenClientUrls: readonly MemberUrl[];
   /** When not empty, `listenClientUrls` serve gRPC only. */
   readonly listenClientHttpUrls: readonly MemberUrl[];
   readonly listenMetricsUrls: readonly MemberUrl[];
-  /** Whether other processes that ask for it may listen at the same TCP ports. */
-  readonly socketReusePort: boolean;
   readonly initialAdvertisePeerUrls: readonly MemberUrl[];
   readonly advertiseClientUrls: readonly MemberUrl[];
 
@@ -60,27 +117,17 @@ export interface MemberConfig {
   readonly discoverySrvName: string;
   /** It is undefined if discovery is not used. */
   readonly discovery: DiscoveryConfig | undefined;
-  /** Without it, members are managed by hand. */
-  readonly join?: JoinConfig | undefined;
   readonly forceNewCluster: boolean;
-  /** Whether a voter without data may join the cluster that knows it. */
-  readonly unsafeRejoin: boolean;
 
   /** A negative value turns the quota off. */
   readonly quotaBackendBytes: number;
   readonly backendBatchIntervalMs: number;
   readonly backendBatchLimit: number;
   readonly unsafeNoFsync: boolean;
-  /** The database is defragmented at start if that frees this many bytes; 0 turns that off. */
-  readonly bootstrapDefragThresholdBytes: number;
 
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
   readonly maxConcurrentStreams: number;
-  /** If it is 0 or absent, the memory decides the limit. */
-  readonly maxClientConnections?: number;
-  /** 0 means no limit. */
-  readonly maxConnectionsPerAddress: number;
   readonly grpcKeepaliveMinTimeMs: number;
   /** With 0, the server never pings. */
   readonly grpcKeepaliveIntervalMs: number;
@@ -90,14 +137,8 @@ export interface MemberConfig {
 
   readonly featureGates: FeatureGates;
   readonly autoCompaction: AutoCompaction;
-  /** Compacts near a quota, defragments, and disarms NOSPACE. */
-  readonly autoMaintenance?: boolean;
-  /** If it is empty or absent, authentication is left as it is. */
-  readonly initialRootPasswordFile?: string;
   /** With 0, the check never runs. */
   readonly corruptCheckMs: number;
-  /** The number of milliseconds between two background checks of all rows; 0 or absent means never. */
-  readonly scrubIntervalMs?: number;
   readonly compactHashCheckMs: number;
   readonly compactionBatchLimit: number;
   readonly compactionSleepIntervalMs: number;
@@ -108,7 +149,6 @@ export interface MemberConfig {
   readonly warningUnaryRequestMs: number;
 
   readonly enableGrpcGateway: boolean;
-  readonly enableConsole: boolean;
   /** Holding `*` = all. */
   readonly cors: readonly string[];
   /**
@@ -118,8 +158,6 @@ export interface MemberConfig {
   readonly hostWhitelist: readonly string[];
   /** True adds histograms of gRPC handling times. */
   readonly extensiveMetrics: boolean;
-  /** The metrics show this many of the largest prefixes. With 0, they are not measured. */
-  readonly metricsLargestPrefixes: number;
 
   readonly authToken: string;
   readonly bcryptCost: number;
@@ -134,32 +172,6 @@ export interface MemberConfig {
   readonly tlsMaxVersion: TlsVersion | undefined;
 
   readonly log: LogConfig;
-  /** `stderr` or a path; "" = none. */
-  readonly auditLog: string;
-  /** If it is empty, the member takes no backups. */
-  readonly backupDir: string;
-  /** If it is empty, no command copies the backups. */
-  readonly backupCopyCommand: string;
-  /** If it is 0 or absent, the limit depends on the size of the file. */
-  readonly backupCopyTimeoutMs?: number;
-  readonly backupIntervalMs: number;
-  /** With 0, all backups are kept. */
-  readonly backupRetentionMs: number;
-  /** Where the leader ships changes continuously; "" = nowhere. */
-  readonly backupUrl?: string;
-  /** The files in `backupUrl` are encrypted for these age public keys. Without any, they are not encrypted. */
-  readonly backupRecipients?: readonly string[];
-  /** The backups that a founder without data starts from; "" = it starts empty. */
-  readonly restoreFrom?: string;
-  /** If it is empty, the only current history is restored. */
-  readonly restoreHistory?: string;
-  readonly restoreIdentityFile?: string;
-  /** With 0, the latest revision is restored. */
-  readonly restoreRevision?: number;
-  /** Chooses the state to restore by a time with its zone, instead of by revision. It is empty if no time was given. */
-  readonly restoreTime?: string;
-  /** It is undefined if tracing is off. */
-  readonly tracing: TracingConfig | undefined;
 }
 
 /** The settings of automatic membership. */

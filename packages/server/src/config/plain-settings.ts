@@ -26,6 +26,7 @@ type PlainSettings = Omit<
   | "discovery"
   | "initialAdvertisePeerUrls"
   | "initialCluster"
+  | "join"
   | "listenClientHttpUrls"
   | "listenClientUrls"
   | "listenMetricsUrls"

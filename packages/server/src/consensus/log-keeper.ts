@@ -91,7 +91,7 @@ export function walBytesLimit({
   maxWalBytes,
 }: {
   readonly maxWals: number;
-  readonly maxWalBytes?: number;
+  readonly maxWalBytes: number;
 }): number {
   if (maxWalBytes) return maxWalBytes;
   if (maxWals === 0) return Number.POSITIVE_INFINITY;

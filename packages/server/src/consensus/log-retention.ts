@@ -6,8 +6,6 @@ import type { ConsensusParts, ConsensusPorts } from "./ports.js";
 import type { RaftLoop } from "./raft-loop.js";
 import { catchUpBytesMax, WalCatchUp } from "./wal-catch-up.js";
 
-const defaultMemoryBytesMax = 64 << 20;
-
 export class LogRetention {
   readonly keeper: LogKeeper;
   readonly #catchUp: WalCatchUp;
@@ -44,7 +42,7 @@ export class LogRetention {
           ),
         replicatedIndex: () => raft.replicatedIndex,
         catchUpBytesMax: bytesMax,
-        memoryBytesMax: settings.logMemoryBytesMax ?? defaultMemoryBytesMax,
+        memoryBytesMax: settings.logMemoryBytesMax,
         beforeCut: () => loop.sendHeld(),
         commitBackend: () => ports.commitBackend(),
         failed: (error) => ports.failed(error),

@@ -17,13 +17,13 @@ export interface ConsensusSettings {
   readonly snapshotCatchupEntries: number;
   readonly maxWals: number;
   /** See `walBytesLimit`. */
-  readonly maxWalBytes?: number;
+  readonly maxWalBytes: number;
   /** Bytes of entries that a follower gets from the WAL; 0 = none. Default: see `catchUpBytesMax`. */
-  readonly walCatchUpBytesMax?: number | undefined;
+  readonly walCatchUpBytesMax: number | undefined;
   /** See `MemoryPlan.raftLogBytes`. */
-  readonly logMemoryBytesMax?: number;
+  readonly logMemoryBytesMax: number;
   /** @internal See `MemoryPlan.writeRecordBytes`. */
-  readonly writeRecordBytesMax?: number;
+  readonly writeRecordBytesMax: number;
   /** See `applyUnitsPerTurn`. */
   readonly applyUnitsPerTurn: number;
   /** @deprecated Ignored: a member with peers never syncs its WAL on the event loop. */

@@ -27,7 +27,7 @@ export function autoMaintenance(
   config: MemberConfig,
   member: Member,
 ): AutoMaintenance | undefined {
-  if (config.autoMaintenance !== true) return undefined;
+  if (!config.autoMaintenance) return undefined;
   const { logger, mvcc, memberId } = member;
   const { kv, lease, maintenance } = trustedOwnClient(member, config);
   const timed = { timeoutMs: member.requestTimeoutMs };

@@ -46,7 +46,7 @@ function scrubberOf(member: Member, config: MemberConfig): Scrubber {
   return new Scrubber({
     clock: member.clock,
     counts: member.metrics.scrub,
-    intervalMs: config.scrubIntervalMs ?? 0,
+    intervalMs: config.scrubIntervalMs,
     database: () => member.database,
   });
 }

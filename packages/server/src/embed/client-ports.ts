@@ -361,6 +361,6 @@ function refuseAsQuarantined(exchange: HttpExchange): undefined {
   });
 }
 
-function memoryLimitOf({ memoryLimitBytes = 0 }: MemberConfig): number {
+function memoryLimitOf({ memoryLimitBytes }: MemberConfig): number {
   return memoryLimitBytes > 0 ? memoryLimitBytes : memoryBytes();
 }

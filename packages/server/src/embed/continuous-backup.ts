@@ -27,7 +27,7 @@ export async function openContinuousBackup(
   config: MemberConfig,
   fullIntervalMs: number,
 ): Promise<MemberBackup | undefined> {
-  const { backupUrl = "", backupRecipients: recipients, backupRetentionMs: keptMs, dataDir, memory } = config;
+  const { backupUrl, backupRecipients: recipients, backupRetentionMs: keptMs, dataDir, memory } = config;
   if (backupUrl === "") return undefined;
   const { ContinuousBackup, Repository } = await import("@etcd-ts/backup");
   // The directory for temporary files may be read-only, or in memory.
@@ -82,7 +82,7 @@ export async function openContinuousBackup(
         },
       });
       // The leader also reads `--restore-from`, to check that it keeps up.
-      releases = [backupUrl, config.restoreFrom ?? ""].flatMap((url) => directoryAt(url) ?? []).map(isolateDirectory);
+      releases = [backupUrl, config.restoreFrom].flatMap((url) => directoryAt(url) ?? []).map(isolateDirectory);
       shipper.start();
     },
     lastLife: (member) => readLastLife(repository, member),

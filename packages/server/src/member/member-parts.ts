@@ -33,25 +33,26 @@ import type { Wal } from "../storage/wal/wal.js";
 import type { LeaseForwarding } from "./leases.js";
 import type { PreferencePeers } from "./preferred-leader.js";
 
+/** No field is optional, so that `bootstrap.ts` cannot forget one. */
 export interface MemberSettings extends ConsensusSettings {
   /** A negative value turns the quota off. */
   readonly quotaBackendBytes: number;
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
   /** @internal Hashes the compactions of a small database as those of a large one, so that the simulator runs that code. */
-  readonly detachesAllHashes?: boolean | undefined;
+  readonly detachesAllHashes: boolean | undefined;
   readonly autoCompaction: AutoCompaction;
   /** @internal */
-  readonly leaderPriority?: number | undefined;
+  readonly leaderPriority: number;
   /** @internal */
-  readonly leaderTakeover?: boolean | undefined;
+  readonly leaderTakeover: boolean;
   /** The thresholds above which an apply or a read, and a unary call, are logged as slow. */
   readonly warningApplyMs: number;
   readonly warningUnaryRequestMs: number;
   /** @internal The value of `--replica`. */
-  readonly replica?: boolean | undefined;
+  readonly replica: boolean;
   /** @internal The value of `--max-learners`, for the metrics. */
-  readonly maxLearners?: number;
+  readonly maxLearners: number;
 }
 
 /** A request to promote a learner to a voter. */

@@ -324,7 +324,7 @@ export class MemberRuntime {
     const { clock, logger, memberId, membership, quota, settings, wal } = this.#parts;
     return new LearnerMonitor({
       ...{ clock, logger },
-      hasFlag: settings.replica === true,
+      hasFlag: settings.replica,
       // The WAL may fill a small disk up to its own reserve again and again, and that is no shortage.
       diskReserveBytes: logReserveBytes(walBytesLimit(settings)) / 2,
       isLearner: () => membership.member(memberId)?.isLearner,

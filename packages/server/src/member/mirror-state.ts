@@ -1,6 +1,5 @@
 /** Brings the metrics up to date that mirror a member's state; to be called before a scrape. */
 
-import { limits } from "@etcd-ts/api";
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
 import type { WatchHub } from "@etcd-ts/store";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
@@ -33,7 +32,7 @@ export function mirrorState(member: MirroredMember, metrics: MemberMetrics): voi
   metrics.hasLeader = member.leader === 0n ? 0 : 1;
   metrics.isLeader = member.isLeader ? 1 : 0;
   metrics.isLearner = member.isLearner ? 1 : 0;
-  metrics.maxLearners = settings.maxLearners ?? limits.maxLearners;
+  metrics.maxLearners = settings.maxLearners;
   const replica = member.learner.view;
   metrics.isReplica = replica === undefined ? 0 : 1;
   metrics.replicaLagSeconds = replica?.lagSeconds ?? 0;

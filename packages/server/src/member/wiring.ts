@@ -104,10 +104,10 @@ export function makeLeaseLoop(
 export function makePreferredLeader({ parts, consensus }: Wiring, quarantine: Quarantine): PreferredLeader {
   const { memberId, clock, logger, membership, raft, transport, defragmentation, metrics: counts, settings } = parts;
   const shared = { memberId, clock, logger, membership, raft, counts, electionTimeoutMs: consensus.electionTimeoutMs };
-  const takesOver = settings.leaderTakeover !== false && transport !== undefined;
+  const takesOver = settings.leaderTakeover && transport !== undefined;
   return new PreferredLeader({
     ...shared,
-    priority: settings.leaderPriority ?? 0,
+    priority: settings.leaderPriority,
     takeover: takesOver ? { ...shared, consensus, heartbeatMs: settings.heartbeatMs } : undefined,
     leadership: consensus.leadership,
     peers: transport?.preference,

@@ -34,7 +34,7 @@ export interface PeerNetworkOptions {
   /** @internal */
   readonly heartbeatMs?: number;
   /** @internal */
-  readonly leaderPriority?: number | undefined;
+  readonly leaderPriority: number;
   readonly requestTimeoutMs: number;
   /** Milliseconds that another member may send nothing, or take nothing, while it is waited for. */
   readonly readTimeoutMs: number;

@@ -14,7 +14,7 @@ export interface RetriesParts {
   readonly raft: RawNode;
   readonly machine: Pick<StateMachine, "applied">;
   readonly metrics: MemberMetrics;
-  readonly settings: { readonly writeRecordBytesMax?: number | undefined };
+  readonly settings: { readonly writeRecordBytesMax: number };
 }
 
 /** This member's proposals that wait for a result. `Proposals` implements it. */
@@ -36,8 +36,6 @@ export interface RetriesPorts {
   whenApplied(index: number, done: () => void): void;
 }
 
-const recordBytesMaxDefault = 32 * 1024 * 1024;
-
 export class Retries {
   readonly #parts: RetriesParts;
   readonly #ports: RetriesPorts;
@@ -52,7 +50,7 @@ export class Retries {
     this.#deduplicator = new Deduplicator(
       {
         log: parts.raft,
-        recordBytesMax: parts.settings.writeRecordBytesMax ?? recordBytesMaxDefault,
+        recordBytesMax: parts.settings.writeRecordBytesMax,
         counts: parts.metrics,
         appliedIndex: ports.appliedIndex,
         hasPeerWithoutSupport: () => this.#hasPeerWithoutSupport(),
