@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { FakeClock, settle } from "../../peers/testing/fake-clock.js";
-import { ConnectionPool, poolLimits } from "./connection-pool.js";
+import { ConnectionPool } from "./connection-pool.js";
+import { poolLimits } from "./pool-parts.js";
 
 /** A peer with a round trip, which serves one request at a time for `serviceMs`, or all at once for `delayMs`. */
 function setup(initial) {

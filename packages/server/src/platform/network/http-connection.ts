@@ -11,8 +11,8 @@ import { validateHeaderName, validateHeaderValue } from "node:http";
 import type { Socket } from "node:net";
 import { type DialTls, dial } from "@etcd-ts/grpc/internal";
 import type { PostRequest, PostResponse } from "../../env.js";
-import type { Connection } from "./connection-pool.js";
 import { ResponseReader } from "./http-response.js";
+import type { Connection } from "./pool-parts.js";
 
 /** Lets the kernel notice an idle connection that is dead, and a firewall keep one that is not. */
 const keepAliveMs = 1000;
