@@ -15,7 +15,7 @@ test.each([
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
     const url = new URL(`http://127.0.0.1:${server.address().port}/`);
-    const connection = new HttpConnection(url, undefined, undefined);
+    const connection = new HttpConnection({ url: url.href, isSecure: false }, {});
     onTestFinished(() => {
       connection.close();
       server.close();

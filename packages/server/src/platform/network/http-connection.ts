@@ -9,9 +9,9 @@
 
 import { validateHeaderName, validateHeaderValue } from "node:http";
 import type { Socket } from "node:net";
-import { type DialTls, dial } from "@etcd-ts/grpc/internal";
 import type { PostRequest, PostResponse } from "../../env.js";
 import { ResponseReader } from "./http-response.js";
+import { type DialOptions, dialPeer, type Place } from "./peer-dialer.js";
 import type { Connection } from "./pool-parts.js";
 
 /** Lets the kernel notice an idle connection that is dead, and a firewall keep one that is not. */
@@ -32,23 +32,12 @@ export class HttpConnection implements Connection {
   #isUnproven = false;
   wasRefused = false;
 
-  constructor(url: URL, socketPath: string | undefined, tls: DialTls | undefined) {
-    const host = url.hostname.replace(/^\[|\]$/g, "");
-    const port = Number(url.port) || (tls === undefined ? 80 : 443);
-    const socket = dial(socketPath === undefined ? { host, port } : { path: socketPath }, tls);
+  constructor(place: Place, options: DialOptions) {
+    const { socket, ready } = dialPeer(place, options, { keepAliveMs });
     this.socket = socket;
-    this.ready = new Promise((resolve, reject) => {
-      socket.once(tls === undefined ? "connect" : "secureConnect", () => {
-        // A socket that is destroyed here was refused for its certificate, and its error follows.
-        if (socket.destroyed) return;
-        socket.setNoDelay(true).setKeepAlive(true, keepAliveMs).unref();
-        resolve();
-      });
-      socket.on("error", reject);
-      socket.on("close", () => reject(new Error("the connection was closed before its handshake ended")));
-    });
+    this.ready = ready.then(() => void socket.unref());
     socket.once("connect", () => {
-      this.#isUnproven = tls !== undefined;
+      this.#isUnproven = place.isSecure;
     });
     socket.on("data", (bytes: Buffer) => this.#received(bytes));
     socket.on("end", () => this.#received(undefined));

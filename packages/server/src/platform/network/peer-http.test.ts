@@ -8,8 +8,8 @@ import type { Network, PeerStream, PostRequest, ServedBody, ServedRequest } from
 import { directOption, Patience, requestIdHeader } from "../../peers/silence.js";
 import { FakeClock } from "../../peers/testing/fake-clock.js";
 import { issueCertificate } from "../security/issue-certificate.js";
+import { limitConnecting } from "./peer-dialer.js";
 import { createNetwork, type PeerTls } from "./peer-http.js";
-import { limitConnecting } from "./peer-posts.js";
 
 const streamHead = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n";
 
@@ -77,6 +77,15 @@ test("a post ends when the peer refuses it and closes the connection between two
     const request = { url, method: "POST", headers: {}, body: body(), timeoutMs: 0, responseBytesMax: 10 } as const;
     expect(await createNetwork().post(request)).toMatchObject({ status: 500 });
     expect(isBodyEnded).toBe(true);
+  });
+});
+
+test("a stream whose peer closes the connection without a response fails with an error that says so", async () => {
+  await withPeer("", async (url, sockets) => {
+    const opened = open(createNetwork(), url);
+    await expect.poll(() => sockets[0]?.bytesRead).toBeGreaterThan(0);
+    sockets[0].end();
+    await expect(opened).rejects.toStrictEqual(new Error("the connection was closed before a response"));
   });
 });
 

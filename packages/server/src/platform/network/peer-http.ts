@@ -20,7 +20,8 @@ import type { Listener, Network, PeerStream, PostRequest, ServedBody, ServedRequ
 import type { ClientLimit } from "../../refusal.js";
 import { handshakeFault } from "../../tls/handshake-faults.js";
 import { ChunkWriter } from "./chunk-writer.js";
-import { limitConnecting, PeerPosts, placeOf } from "./peer-posts.js";
+import { placeOf } from "./peer-dialer.js";
+import { PeerPosts } from "./peer-posts.js";
 import { connectTo, openStream } from "./peer-stream.js";
 import { bindUrl, isOverTls } from "./ports.js";
 import { headBytesMax } from "./response-head.js";
@@ -144,19 +145,18 @@ export function createNetwork(
   limits: ConnectionLimits = defaultLimits,
   ports: ReadonlyMap<string, BoundPort> = new Map(),
 ): Network {
-  const posts = new PeerPosts(() => tls?.client() ?? {});
+  const clientTls = (): DialTls => tls?.client() ?? {};
+  const posts = new PeerPosts(clientTls);
   const onLimit: PeerLimitListener = (limit, address) => limitListeners.get(network)?.(limit, address);
   const network: Network = {
     post: (options) => posts.send(options).catch(throwInGoWords),
     closeIdle: (url) => posts.closeIdle(url),
 
     async openStream(options): Promise<PeerStream> {
-      const { url, isSecure, socketPath } = placeOf(options.url);
-      const place = { url: new ZonedUrl(url), tls: isSecure ? (tls?.client() ?? {}) : undefined, socketPath };
-      const connection = connectTo(place);
+      const place = placeOf(options.url);
+      const connection = connectTo(place, { tls: clientTls, connectTimeoutMs: options.connectTimeoutMs });
       const letGo = limited(connection.socket, options);
-      if (options.connectTimeoutMs !== undefined) limitConnecting(connection.socket, options.connectTimeoutMs);
-      return openStream(connection, place, options.headers).catch(throwInGoWords).finally(letGo);
+      return openStream(connection, new ZonedUrl(place.url), options.headers).catch(throwInGoWords).finally(letGo);
     },
 
     serve: async (text, handler) => {

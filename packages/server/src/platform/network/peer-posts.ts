@@ -2,19 +2,12 @@
 
 import type { Socket } from "node:net";
 import { performance } from "node:perf_hooks";
-import {
-  clearTimeout,
-  type DialTls,
-  setImmediate,
-  setTimeout,
-  wasChainRefused,
-  wasChainRefusedByAlert,
-  ZonedUrl,
-} from "@etcd-ts/grpc/internal";
+import { type DialTls, wasChainRefused, wasChainRefusedByAlert, ZonedUrl } from "@etcd-ts/grpc/internal";
 import type { PostRequest, PostResponse } from "../../env.js";
 import { nodeClock } from "../clock.js";
 import { ConnectionPool } from "./connection-pool.js";
 import { HttpConnection } from "./http-connection.js";
+import { type Place, placeOf } from "./peer-dialer.js";
 
 /** With more pools than this, those that are empty are forgotten. */
 const keptPoolsMax = 64;
@@ -39,8 +32,7 @@ export class PeerPosts {
       ...options,
       group: forwardedRoute.exec(url.pathname)?.[0] ?? "",
       connect: (): HttpConnection => {
-        const connection = new HttpConnection(url, place.socketPath, place.isSecure ? this.#tls() : undefined);
-        if (options.connectTimeoutMs !== undefined) limitConnecting(connection.socket, options.connectTimeoutMs);
+        const connection = new HttpConnection(place, { tls: this.#tls, connectTimeoutMs: options.connectTimeoutMs });
         socket = connection.socket;
         return connection;
       },
@@ -76,33 +68,6 @@ export class PeerPosts {
   }
 }
 
-/** The URL of a unix socket has no place for a path: it ends where what the peer protocol asks for begins. */
-const socketUrl = /^(unixs?):(?:\/\/)?(.+)(\/(?:raft|members|version|leases|downgrade)(?:[/?].*)?)$/;
-
-export interface Place {
-  /** As HTTP has it. */
-  readonly url: string;
-  readonly isSecure: boolean;
-  /** For a unix socket. */
-  readonly socketPath?: string;
-}
-
-export function placeOf(url: string): Place {
-  const [, scheme, socketPath, target] = socketUrl.exec(url) ?? [];
-  if (socketPath === undefined) return { url, isSecure: url.startsWith("https:") };
-  const isSecure = scheme === "unixs";
-  return { url: `${isSecure ? "https" : "http"}://localhost${target}`, isSecure, socketPath };
-}
-
 function peerOf({ url, socketPath = "" }: Place): string {
   return `${url.split("/", 3).join("/")} ${socketPath}`;
-}
-
-export function limitConnecting(socket: Socket, timeoutMs: number): void {
-  const check = (): void => {
-    if (socket.connecting) socket.destroy(new Error(`no connection in ${timeoutMs} ms`));
-  };
-  // An event loop that was blocked first handles what has arrived meanwhile.
-  const timer = setTimeout(() => setImmediate(check), timeoutMs);
-  for (const event of ["connect", "close"]) socket.once(event, () => clearTimeout(timer));
 }

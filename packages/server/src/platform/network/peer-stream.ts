@@ -9,24 +9,13 @@
  * Source: RFC 9112, 6 and 7.1.
  */
 
-import type { Socket } from "node:net";
-import { type DialTls, dial } from "@etcd-ts/grpc/internal";
 import type { PeerStream } from "../../env.js";
 import { asOwnIteration } from "../clock.js";
+import { type Dialled, type DialOptions, dialPeer, type Place } from "./peer-dialer.js";
 import { HeadReader, type ResponseHead } from "./response-head.js";
 
-/** Where and how to connect. */
-export interface StreamPlace {
-  readonly url: URL;
-  /** Absent without TLS. */
-  readonly tls?: DialTls | undefined;
-  /** For a unix socket. */
-  readonly socketPath?: string | undefined;
-}
-
 /** A connection, and who gets the bytes that come over it. They are the receiver's. */
-export interface PeerConnection {
-  readonly socket: Socket;
+export interface PeerConnection extends Dialled {
   onData: (bytes: Uint8Array) => void;
 }
 
@@ -43,10 +32,7 @@ const lineFeed = 0x0a;
 const carriageReturn = 0x0d;
 const semicolon = 0x3b;
 
-export function connectTo({ url, tls, socketPath }: StreamPlace): PeerConnection {
-  const host = url.hostname.replace(/^\[|\]$/g, "");
-  const port = Number(url.port) || (tls === undefined ? 80 : 443);
-  const where = socketPath === undefined ? { host, port } : { path: socketPath };
+export function connectTo(place: Place, options: DialOptions): PeerConnection {
   let free = newSlab(firstSlabBytes);
   const onread = {
     buffer: () => free,
@@ -61,8 +47,7 @@ export function connectTo({ url, tls, socketPath }: StreamPlace): PeerConnection
       return true;
     },
   };
-  const socket = dial({ ...where, onread }, tls);
-  const connection: PeerConnection = { socket, onData() {} };
+  const connection: PeerConnection = { ...dialPeer(place, options, { keepAliveMs, onread }), onData() {} };
   return connection;
 }
 
@@ -74,40 +59,39 @@ function newSlab(sizeBytes: number): Uint8Array {
 /** Sends the request and resolves when the head of its response is here. Whoever gives up destroys the socket. */
 export function openStream(
   connection: PeerConnection,
-  { url, tls }: StreamPlace,
+  url: URL,
   headers: Readonly<Record<string, string>>,
 ): Promise<PeerStream> {
   const { socket } = connection;
-  socket.setNoDelay(true);
-  socket.setKeepAlive(true, keepAliveMs);
-  const lines = Object.entries({ host: url.host, ...headers, connection: "close" }).map(([name, value]) => {
-    if (/[\r\n]/.test(value)) throw new Error(`the header ${name} has more than one line`);
-    return `${name}: ${value}\r\n`;
-  });
-  socket.once(tls === undefined ? "connect" : "secureConnect", () => {
-    if (socket.destroyed) return;
+  const send = (): void => {
+    const lines = Object.entries({ host: url.host, ...headers, connection: "close" }).map(([name, value]) => {
+      if (/[\r\n]/.test(value)) throw new Error(`the header ${name} has more than one line`);
+      return `${name}: ${value}\r\n`;
+    });
     socket.write(`GET ${url.pathname}${url.search} HTTP/1.1\r\n${lines.join("")}\r\n`, "latin1");
-  });
+  };
   return new Promise((resolve, reject) => {
     const reader = new HeadReader();
-    const fail = (error?: Error): void => {
-      reject(error ?? new Error("the connection was closed before a response"));
+    const fail = (error: unknown): void => {
+      reject(error);
       socket.destroy();
     };
+    const closed = (): void => fail(new Error("the connection was closed before a response"));
+    connection.ready.then(send).catch(fail);
     connection.onData = (chunk) => {
       try {
         const read = reader.push(Buffer.from(chunk));
         if (read === undefined) return;
-        socket.off("close", fail);
+        socket.off("close", closed);
         resolve(streamOf(connection, read.head, read.rest));
       } catch (error) {
-        fail(error as Error);
+        fail(error);
       }
     };
     socket.resume();
     // The listener stays, so that a reset after the response is not an unhandled error.
     socket.on("error", fail);
-    socket.on("close", fail);
+    socket.on("close", closed);
   });
 }
 
