@@ -42,7 +42,7 @@ export interface WaitsPorts {
   proposals(): { readonly last: number; readonly finished: number };
   /** When the read that waits for its confirmation began. */
   readingSinceMs(): number | undefined;
-  /** See `LeaseForwarding.unansweredBatchesSinceMs`. */
+  /** See `RenewalWaits.batchesSinceMs`. */
   renewingSinceMs(): number | undefined;
   /** Whether apply has to wait for a commit of the database. */
   isCongested(): boolean;

@@ -27,27 +27,3 @@ test("a lease whose revocation is committed, but not applied here yet, is not re
   for (const applied of waiting) applied(true);
   expect(answers).toEqual([{ refusal: "leaseNotFound" }]);
 });
-
-test("forwarded renewals count as unanswered until the leader gives a result or changes, or a minute has passed", () => {
-  let [nowMs, term] = [0, 2];
-  const waiting = [];
-  const forward = { renew: (_id, done) => waiting.push(done) };
-  const leases = new Leases({ clock: { now: () => nowMs }, isLeader: () => false, term: () => term, forward });
-  for (; nowMs < 4; nowMs++) leases.renew(7n, () => {});
-  const results = [{ refusal: "timeout" }, { ttl: 10 }, { refusal: "leaseNotFound" }, { refusal: "timeout" }];
-  const since = results.map((result) => {
-    nowMs++;
-    waiting.shift()(result);
-    return leases.unansweredSinceMs;
-  });
-  expect(since).toEqual([0, 6, 7, 7]);
-  term = 3;
-  expect(leases.unansweredSinceMs).toBeUndefined();
-  [nowMs, term] = [60_008, 2];
-  expect(leases.unansweredSinceMs).toBeUndefined();
-  leases.renew(7n, () => {});
-  waiting.shift()({ refusal: "timeout" });
-  leases.renew(7n, () => {});
-  waiting.shift()({ ttl: 10 });
-  expect(leases.unansweredSinceMs).toBeUndefined();
-});

@@ -24,8 +24,6 @@ export interface LeasePorts {
   readonly counts: Pick<MemberMetrics, "leasesRenewed">;
   readonly lessor: Lessor;
   isLeader(): boolean;
-  /** @internal */
-  term?(): number;
   /** Whether this member still leads; at once when it ticks in time and hears a quorum, else once a quorum has confirmed it. */
   confirmLeadership(done: (leads: boolean) => void): void;
   /** Whether a committed entry that is not applied yet may revoke the lease. */
@@ -41,11 +39,18 @@ export interface LeasePorts {
 export interface LeaseForwarding {
   renew(id: bigint, done: (result: RenewOutcome) => void, options?: RenewOptions): void;
   timeToLive(id: bigint, keys: boolean, done: (result: TimeToLiveOutcome) => void): void;
+  /** @internal */
+  readonly unanswered?: RenewalWaits;
+}
+
+export interface RenewalWaits {
+  /** Since when renewals have waited, or timed out, without any result from this term's leader. */
+  readonly sinceMs: number | undefined;
   /**
-   * @internal Since when batches of renewals have waited without any response. A working leader responds to a batch at once,
-   * whereas a single renewal may have to wait for an entry.
+   * Since when batches have waited without any response. A working leader responds to a batch at once, whereas a single
+   * renewal may have to wait for an entry.
    */
-  unansweredBatchesSinceMs?(): number | undefined;
+  readonly batchesSinceMs: number | undefined;
 }
 
 export interface RenewOptions {
@@ -59,26 +64,16 @@ export type TimeToLiveOutcome =
   | { readonly ttl: number; readonly grantedTtl: number; readonly keys: readonly string[] }
   | { readonly refusal: Refusal };
 
-/** A client that has lost its leases stops renewing, so doctor would otherwise find nothing. */
-const timeoutRememberedMs = 60_000;
-
 export class Leases {
   readonly #ports: LeasePorts;
-  #forwardedCount = 0;
-  #waitingSinceMs = 0;
-  /** The last forwarded renewal that timed out, unless the leader has given a result since. */
-  #timedOut: { readonly atMs: number; readonly term: number | undefined } | undefined;
 
   constructor(ports: LeasePorts) {
     this.#ports = ports;
   }
 
-  /** @internal Since when forwarded renewals have waited, or timed out, without any result from this term's leader. */
+  /** @internal See `RenewalWaits.sinceMs`. */
   get unansweredSinceMs(): number | undefined {
-    const { clock, term } = this.#ports;
-    const last = this.#timedOut;
-    const hasFailed = last !== undefined && last.term === term?.() && clock.now() - last.atMs < timeoutRememberedMs;
-    return this.#forwardedCount > 0 || hasFailed ? this.#waitingSinceMs : undefined;
+    return this.#ports.forward?.unanswered?.sinceMs;
   }
 
   renew(id: bigint, done: (result: RenewOutcome) => void, options?: RenewOptions): void {
@@ -184,19 +179,8 @@ export class Leases {
   }
 
   #forwardRenew(id: bigint, done: (result: RenewOutcome) => void, options?: RenewOptions): void {
-    const { clock, forward } = this.#ports;
-    if (forward === undefined) return done({ refusal: "noLeader" });
-    this.#waitingSinceMs = this.unansweredSinceMs ?? clock.now();
-    this.#forwardedCount++;
-    const term = this.#ports.term?.();
-    const ended = (result: RenewOutcome): void => {
-      this.#forwardedCount--;
-      if ("ttl" in result || result.refusal === "leaseNotFound") {
-        this.#waitingSinceMs = clock.now();
-        this.#timedOut = undefined;
-      } else if (result.refusal === "timeout") this.#timedOut = { atMs: clock.now(), term };
-      done(result);
-    };
-    forward.renew(id, ended, options);
+    const { forward } = this.#ports;
+    if (forward === undefined) done({ refusal: "noLeader" });
+    else forward.renew(id, done, options);
   }
 }

@@ -200,7 +200,7 @@ export class MemberRuntime {
       connectedSince: (id) => transport?.connectedSince?.(id),
       probe: (id, done) => transport?.probe?.(id, done),
       successor: (ids) => this.preferredLeader.successor(ids),
-      renewingSinceMs: () => transport?.leases?.unansweredBatchesSinceMs?.(),
+      renewingSinceMs: () => transport?.leases?.unanswered?.batchesSinceMs,
       supportsRetries: (id) => transport?.supportsRetries?.(id),
       maySendSnapshot: () => this.quarantine.may("sendCopy"),
       revision: () => this.#parts.mvcc.currentRevision(),

@@ -278,6 +278,11 @@ export class Member {
     return this.#consensus.applier.index;
   }
 
+  /** @internal */
+  get term(): number {
+    return this.#parts.raft.term;
+  }
+
   get appliedTerm(): number {
     return this.#consensus.applier.term;
   }

@@ -65,7 +65,6 @@ export function makeLeases({ parts, scheduler, consensus, ownRequests, expiryClo
     counts: parts.metrics,
     lessor: parts.lessor,
     isLeader: () => leadership.isLeader,
-    term: () => parts.raft.term,
     confirmLeadership: (done) => leadership.confirm(done),
     isBeingRevoked: (id) => consensus.revocations.has(id),
     expiryClock,

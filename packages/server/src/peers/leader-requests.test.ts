@@ -41,6 +41,7 @@ test.each([
     misdirected: reportMisdirected({ clock, logger }),
     ...{ clock, network: { post }, requestTimeoutMs: 0 },
     leaderUrls: () => ["http://first", "http://second"],
+    term: () => 2,
     leaderHeaders: () => leaderHeaders,
     leaderTakesBatches: () => false,
   };

@@ -19,6 +19,7 @@ function setup(urls: string[] = ["http://leader-a", "http://leader-b"]) {
     network,
     requestTimeoutMs: 7000,
     leaderUrls: () => urls,
+    term: () => 2,
     leaderHeaders: () => ({}),
     leaderTakesBatches: () => false,
   });

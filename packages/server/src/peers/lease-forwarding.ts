@@ -19,7 +19,7 @@ export function forwardLeases(lookup: LeaseLookup): LeaseForwarding {
   const renewals = new RenewalForwarder(lookup);
   return {
     renew: (id, done, options) => renewals.renew(id, done, options),
-    unansweredBatchesSinceMs: () => renewals.unansweredSinceMs,
+    unanswered: renewals.unanswered,
 
     timeToLive(id, keys, done) {
       const codec = { size: sizeLeaseInternalRequest, encode: encodeLeaseInternalRequest };

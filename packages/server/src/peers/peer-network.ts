@@ -137,6 +137,7 @@ export class PeerNetwork implements PeerTransport {
             : env.network.post(request),
       },
       requestTimeoutMs,
+      term: () => this.#member?.term ?? 0,
       repeatAfterMs: 2 * electionMs,
       gatherMs: Math.min(heartbeatMs / 5, gatherMsMax),
       leaderTakesBatches: () => {

@@ -40,6 +40,7 @@ function setup() {
   const forwarder = new RenewalForwarder({
     ...{ clock, network: { post }, requestTimeoutMs: 7000, repeatAfterMs: 2000, gatherMs: 20 },
     leaderUrls: () => (leader.takesBatches === undefined ? [] : ["http://leader"]),
+    term: () => 2,
     leaderHeaders: () => ({}),
     leaderTakesBatches: () => leader.takesBatches,
   });
@@ -160,6 +161,7 @@ test("renewals of one lease share a single request only until it is sent", async
     });
   const forwarder = new RenewalForwarder({
     ...{ clock: new FakeClock(), network: { post }, requestTimeoutMs: 7000, repeatAfterMs: 2000 },
+    term: () => 2,
     ...{ leaderUrls: () => ["http://leader"], leaderHeaders: () => ({}), leaderTakesBatches: () => false },
   });
   const ended = [];
@@ -182,10 +184,10 @@ test("batches count as unanswered until any of them gets a response", async () =
   await clock.advance(6000);
   send(2n, false);
   await clock.advance(2000);
-  expect(forwarder.unansweredSinceMs).toBe(100);
+  expect(forwarder.unanswered.batchesSinceMs).toBe(100);
   leader.respond = undefined;
   await clock.advance(100);
-  expect(forwarder.unansweredSinceMs).toBeUndefined();
+  expect(forwarder.unanswered.batchesSinceMs).toBeUndefined();
 });
 
 test("a lost batch does not count for longer than the leader has been silent", async () => {
@@ -196,13 +198,14 @@ test("a lost batch does not count for longer than the leader has been silent", a
   send(2n, false);
   leader.respond = undefined;
   await clock.advance(25);
-  expect(forwarder.unansweredSinceMs).toBe(31);
+  expect(forwarder.unanswered.batchesSinceMs).toBe(31);
 });
 
-test("a renewal that waits at the leader for an entry is not unanswered", async () => {
+test("a renewal that waits at the leader for an entry does not count as an unanswered batch", async () => {
   const { clock, leader, results, send, forwarder } = setup();
   leader.revoking.add(1n);
   send(1n);
   await clock.advance(500);
-  expect([results, forwarder.unansweredSinceMs]).toEqual([[], undefined]);
+  expect([results, forwarder.unanswered.batchesSinceMs]).toEqual([[], undefined]);
+  expect(forwarder.unanswered.sinceMs).toBe(0);
 });

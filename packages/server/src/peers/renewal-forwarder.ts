@@ -12,8 +12,9 @@ import type { RenewOptions, RenewOutcome } from "../member/leases.js";
 import type { Refusal } from "../refusal.js";
 import { askLeader, type LeaderLookup } from "./leader-requests.js";
 import { batchLeasesMax, batchPath, decodeResults, encodeBatch, waitingBatchPath } from "./renewal-batch.js";
+import { type RenewalTimes, UnansweredRenewals } from "./unanswered-renewals.js";
 
-export interface LeaseLookup extends LeaderLookup {
+export interface LeaseLookup extends LeaderLookup, RenewalTimes {
   /** A request without a response for this long is repeated on a new connection. */
   readonly repeatAfterMs: number;
   /** How long a renewal may wait for others to join it. */
@@ -33,26 +34,23 @@ const binary = { "content-type": "application/octet-stream" };
 const unknownRouteStatuses: readonly number[] = [400, 403, 404, 405, 501];
 
 export class RenewalForwarder {
+  readonly unanswered: UnansweredRenewals;
   readonly #lookup: LeaseLookup;
   #gathered: Renewal[] = [];
   #isUrgent = false;
   #timer: Timer | undefined;
   /** The last batch that was sent, until its first response. */
   #inFlight: readonly Renewal[] | undefined;
-  /** How many batches have had no first response, and since when none has had one. */
-  readonly #unanswered = { count: 0, sinceMs: 0 };
   /** The callers of the single requests that wait for a connection. A client that renews again thus adds nothing to a backlog. */
   readonly #queued = new Map<bigint, Renewal["done"][]>();
 
   constructor(lookup: LeaseLookup) {
     this.#lookup = lookup;
+    this.unanswered = new UnansweredRenewals(lookup);
   }
 
-  get unansweredSinceMs(): number | undefined {
-    return this.#unanswered.count > 0 ? this.#unanswered.sinceMs : undefined;
-  }
-
-  renew(id: bigint, done: (result: RenewOutcome) => void, { isUrgent }: RenewOptions = { isUrgent: true }): void {
+  renew(id: bigint, caller: Renewal["done"], { isUrgent }: RenewOptions = { isUrgent: true }): void {
+    const done = this.unanswered.countRenewal(caller);
     const { clock, gatherMs, requestTimeoutMs } = this.#lookup;
     if (this.#lookup.leaderTakesBatches() === false)
       return this.#sendSingle({ id, done }, clock.now() + requestTimeoutMs);
@@ -82,14 +80,11 @@ export class RenewalForwarder {
     const { clock, requestTimeoutMs } = this.#lookup;
     const deadlineMs = clock.now() + requestTimeoutMs;
     const open = { renewals: batch, deadlineMs };
-    if (this.#unanswered.count++ === 0) this.#unanswered.sinceMs = clock.now();
     try {
-      let takesBatches = await this.#ask(batchPath, open).finally(() => {
-        this.#unanswered.count--;
+      let takesBatches = await this.unanswered.countBatch(this.#ask(batchPath, open)).finally(() => {
         if (this.#inFlight === batch) this.#inFlight = undefined;
         this.#flushIfUrgent();
       });
-      this.#unanswered.sinceMs = clock.now();
       if (takesBatches && open.renewals.length > 0) takesBatches = await this.#ask(waitingBatchPath, open);
       if (!takesBatches) for (const renewal of open.renewals) this.#sendSingle(renewal, deadlineMs);
     } catch (refusal) {
