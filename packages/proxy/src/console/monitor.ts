@@ -7,8 +7,7 @@
 import type { ClusterMember, ClusterReport, MemberView, Probe, ReportedMember } from "@etcd-ts/api/internal";
 import { ZonedUrl } from "@etcd-ts/grpc/internal";
 import { redacted, shared } from "@etcd-ts/server/internal";
-import { fetchText } from "./fetch-text.js";
-import type { MemberRequest } from "./member-request.js";
+import { fetchText, type MemberRequest } from "./member-request.js";
 import { type EndpointProbe, probeEndpoint } from "./probe.js";
 
 export interface MonitorOptions {

@@ -2,8 +2,7 @@
 
 import { knownPeersIn, type Probe, type ProgressView, progressPath, samples, viewIn } from "@etcd-ts/api/internal";
 import { ZonedUrl } from "@etcd-ts/grpc/internal";
-import { fetchText } from "./fetch-text.js";
-import type { MemberRequest } from "./member-request.js";
+import { fetchText, type MemberRequest } from "./member-request.js";
 
 export interface EndpointProbe {
   readonly probe: Probe;
