@@ -1,7 +1,7 @@
 /** Makes the calls of all services: metadata, deadlines, retries, errors. */
 
 import { Buffer } from "node:buffer";
-import { cluster, EtcdError, kv, type Method, type Outcome, zeroByte } from "@etcd-ts/api";
+import { EtcdError, type Method, type Outcome } from "@etcd-ts/api";
 import { createResponseHeader, type ResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import {
   GrpcError,
@@ -14,13 +14,17 @@ import {
 import { AsyncQueue } from "./async-queue.js";
 import { bounded, type Wait } from "./bounds.js";
 import { decodeCopy } from "./decode-copy.js";
-import { abortReason, Code, closedError, deadlineError, memberCode } from "./errors.js";
+import { abortReason, Code, closedError, deadlineError } from "./errors.js";
 import { hedge } from "./hedge.js";
-import { isUnserved, MemberHealth } from "./member-health.js";
+import { MemberHealth } from "./member-health.js";
+import { Probes, requireLeaderEntry } from "./probes.js";
 import {
   attemptsMax,
   backoffMs,
+  type Failure,
+  failureOf,
   isOverload,
+  isServed,
   isTransient,
   mayRetry,
   outageWaitMs,
@@ -28,7 +32,7 @@ import {
   usualTimeoutMs,
 } from "./retry.js";
 import { keyHeader, RetryPositions } from "./retry-positions.js";
-import { type ReadKind, StallCheck } from "./stall-check.js";
+import { StallCheck } from "./stall-check.js";
 import { hasFixedAuthRevision, Tokens } from "./tokens.js";
 import { isTraced, traced, tracedStream } from "./tracing.js";
 import type { CallReceiver, CancelSignal, ClientClock, Connection, ConnectionCall, Transport } from "./transport.js";
@@ -95,16 +99,10 @@ interface Received<Response> {
   readonly trailers?: MetadataEntries;
 }
 
-const requireLeaderEntry: readonly [string, string] = ["hasleader", "true"];
 /** The most times that one call replaces a token that the server does not know. */
 const renewalsMax = 3;
 /** The most new connections on which one call tries to get past a learner. */
 const redialsMax = 2;
-/**
- * This is longer than the default PING interval and timeout together, so that a probe lets the transport find a dead
- * connection.
- */
-const probeTimeoutMs = 20_000;
 /** The speed of a slow link. A hedged copy of a write that is still being sent would take half of that bandwidth. */
 const slowLinkBytesPerMs = 100;
 
@@ -122,6 +120,8 @@ export class Caller {
   readonly health: MemberHealth;
   /** @internal */
   readonly stalls: StallCheck;
+  /** @internal */
+  readonly probes: Probes;
   /** @internal See `EtcdClient.responseCount`. */
   responseCount = 0;
   readonly #options: CallerOptions;
@@ -142,13 +142,14 @@ export class Caller {
     this.#options = options;
     this.transport = options.transport;
     this.clock = options.clock;
-    this.health = new MemberHealth(this.transport, this.clock, (connection) => this.#probe(connection));
+    this.health = new MemberHealth(this.transport, this.clock, (connection) => this.probes.isCurrent(connection));
     this.stalls = new StallCheck(this.health, this.clock);
     this.#positions = options.retryWrites === true ? new RetryPositions(this.clock) : undefined;
     this.#tokens = new Tokens({
       token,
       authenticate: authenticate === undefined ? undefined : () => this.#logIn(authenticate),
     });
+    this.probes = new Probes(this.#tokens);
   }
 
   /** Returns the default timeout of a call, or undefined if there is no limit. */
@@ -300,45 +301,6 @@ export class Caller {
     const sentByMs = clock.now() + wire.sizeBytes / slowLinkBytesPerMs;
     const maySend = (): boolean => attempts.maySend && attempts.pauseMs === 0 && clock.now() >= sentByMs;
     return hedge(first, { ...request, maySend, judge: judgeAttempt });
-  }
-
-  /**
-   * @internal A linearizable read, which a member cannot serve while it applies no writes. It lists the members, because no
-   * quota limits that call, and every user may make it. Without `linearizable`, it shows only that the member responds.
-   */
-  servesRead(connection: Connection, { linearizable }: ReadKind, metadata: MetadataEntries = []): Promise<boolean> {
-    return this.#check(connection, cluster.memberList, { linearizable }, metadata).then(() => true, isServed);
-  }
-
-  /** A linearizable read, which a member cannot serve while it is cut off from the leader. */
-  #probe(connection: Connection): Promise<boolean> {
-    return this.#check(connection, kv.range, { key: zeroByte, countOnly: true }, []).then(
-      () => true,
-      // A permission or a quota may have refused the read before the member had to be current.
-      (error) => isServed(error) && this.servesRead(connection, { linearizable: true }),
-    );
-  }
-
-  async #check<Request, RequestInit, Response, ResponseInit>(
-    connection: Connection,
-    method: Method<Request, RequestInit, Response, ResponseInit>,
-    request: RequestInit,
-    metadata: MetadataEntries,
-  ): Promise<void> {
-    const wire: UnaryRequest<void> = {
-      sizeBytes: method.request.size(request),
-      write: (target, offset) => void method.request.encode(request, target, offset),
-      decode: () => {},
-    };
-    const carried = this.#tokens.metadata;
-    const options = { metadata: [...carried, requireLeaderEntry, ...metadata], timeoutMs: probeTimeoutMs };
-    try {
-      await unary(connection, method.path, wire, options);
-    } catch (error) {
-      // A program that only watches makes no other call that would replace an expired token.
-      if (failureOf(error).error.reason === "invalidAuthToken") this.#tokens.renew(carried).catch(() => {});
-      throw error;
-    }
   }
 
   /** Opens a stream on the next ready server. Rejects with `EtcdError` when there is none, or no token. */
@@ -558,11 +520,6 @@ export class Caller {
   }
 }
 
-interface Failure {
-  readonly error: EtcdError;
-  readonly unprocessed: boolean;
-}
-
 interface FailedAttempt extends Failure {
   /** A learner has refused the call, and the next attempt has a new connection. */
   readonly isRedialled: boolean;
@@ -616,16 +573,6 @@ function send<Response>(
 ): Promise<Received<Response>> {
   if (attempts === undefined) return unary(opener, path, wire, sending);
   return attempts.send(connection, sending, (attempt) => unary(opener, path, wire, attempt));
-}
-
-function isServed(error: unknown): boolean {
-  return error instanceof GrpcError && !isUnserved(memberCode(new EtcdError(error)));
-}
-
-function failureOf(thrown: unknown): Failure {
-  if (thrown instanceof GrpcError) return { error: new EtcdError(thrown, thrown), unprocessed: thrown.unprocessed };
-  const message = thrown instanceof Error ? thrown.message : String(thrown);
-  return { error: new EtcdError({ code: Code.internal, message }, thrown), unprocessed: false };
 }
 
 /** The error that ended a call may describe only its last attempt, or the request for its token. */

@@ -10,6 +10,7 @@
  */
 
 import { EtcdError, errorSpecs, type Reason } from "@etcd-ts/api";
+import { GrpcError } from "@etcd-ts/grpc";
 import { Code, memberCode, UnreachableError } from "./errors.js";
 import { isUnserved } from "./member-health.js";
 
@@ -109,4 +110,15 @@ export function isTransient(error: unknown): error is EtcdError {
   if (reason !== undefined && refusedHere.has(reason)) return true;
   if (isOverload(error) || message === "context deadline exceeded") return true;
   return isUnserved(memberCode(error)) || isUnresolved(error);
+}
+
+/** Whether the error shows that the member works. */
+export function isServed(error: unknown): boolean {
+  return error instanceof GrpcError && !isUnserved(memberCode(new EtcdError(error)));
+}
+
+export function failureOf(thrown: unknown): Failure {
+  if (thrown instanceof GrpcError) return { error: new EtcdError(thrown, thrown), unprocessed: thrown.unprocessed };
+  const message = thrown instanceof Error ? thrown.message : String(thrown);
+  return { error: new EtcdError({ code: Code.internal, message }, thrown), unprocessed: false };
 }

@@ -219,7 +219,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
 
   #isStalled(connection: Connection): boolean {
     const probe = (member: Connection, kind: ReadKind): Promise<boolean> =>
-      this.#caller.servesRead(member, kind, this.#options.metadata);
+      this.#caller.probes.servesRead(member, kind, this.#options.metadata);
     return this.#caller.stalls.isStalled(connection, probe, progressMs);
   }
 
