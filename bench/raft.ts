@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- raft` or `node build/bench/raft.js`: committed entries a second of three nodes in memory, on one
+ * `node build/bench/raft.js`: committed entries a second of three nodes in memory, on one
  * core, beside Go's library on the same schedule (see raft/cluster.ts). Seconds are of CPU time. Runs alternate;
  * medians are printed.
  *
