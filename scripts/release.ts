@@ -1,4 +1,4 @@
-/** Prepares a release. It publishes and pushes nothing. CONTRIBUTING.md describes the steps. */
+/** Prepares a release. It publishes and pushes nothing. docs/internals/releasing.md describes the steps. */
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -13,7 +13,7 @@ import { licensesFile } from "./release/licenses.js";
 import { condaNode, type NodeRuntime, officialNode } from "./release/node.js";
 import { changelogForRelease, changesForVersion, isOlder, isVersion, versionOf } from "./release/version.js";
 
-const usage = `Prepares a release. It publishes and pushes nothing. CONTRIBUTING.md describes the steps.
+const usage = `Prepares a release. It publishes and pushes nothing. docs/internals/releasing.md describes the steps.
 
   npm run release -- --version X.Y.Z                  commit the release, and write its files to build/release
   npm run release                                     only write the files, for the checkout as it is
