@@ -34,7 +34,7 @@ export interface PeerNetworkOptions {
   /** @internal */
   readonly heartbeatMs?: number;
   /** @internal */
-  readonly leaderPriority?: number | undefined;
+  readonly leaderPriority: number;
   readonly requestTimeoutMs: number;
   /** Milliseconds that another member may send nothing, or take nothing, while it is waited for. */
   readonly readTimeoutMs: number;
@@ -137,6 +137,7 @@ export class PeerNetwork implements PeerTransport {
             : env.network.post(request),
       },
       requestTimeoutMs,
+      term: () => this.#member?.term ?? 0,
       repeatAfterMs: 2 * electionMs,
       gatherMs: Math.min(heartbeatMs / 5, gatherMsMax),
       leaderTakesBatches: () => {
