@@ -1,5 +1,5 @@
 /**
- * The boundary of what etcd-ts promises, as the run with everything on uses it. docs/guarantees.md has the same rows.
+ * The boundary of what etcd-ts promises, as the run with everything on uses it. docs/faults.md has the same rows.
  *
  * The run causes a fault only while its `when` holds, and then requires its outcome:
  *
@@ -144,7 +144,7 @@ export const guarantees: readonly Guarantee[] = [
     fault: "`--force-new-cluster` is left in a member's settings, and the member restarts",
     outcome: "survived",
     condition:
-      "The members must run with `--join`. The member ignores the flag if it reaches enough voters for a quorum as it starts. If it is cut off from them, and the flag [has not acted before](incidents/quorum.md#ignoring---force-new-cluster), it makes itself a cluster of one. So remove the flag.",
+      "The members must run with `--join`, and this one must reach a quorum as it starts. Otherwise the flag [may act](incidents/quorum.md#ignoring---force-new-cluster), and make it a cluster of one. So remove the flag.",
     incidents: ["leftover-force"],
     when: hasSpareVoter,
   },
@@ -152,7 +152,7 @@ export const guarantees: readonly Guarantee[] = [
     fault: "Another cluster, such as a test cluster, can reach yours or shares its backup store",
     outcome: "survived",
     condition:
-      "The members must run with `--join`, and the two clusters must have [different names](operations/automatic-membership.md#several-clusters) (`--initial-cluster-token`). Your cluster then keeps its members, its writes and its quorum. That holds even if the other one has the same `--join` secret or CA, or has taken over a member's address. It also holds if the other one began as a copy of yours with a forced start. Lease renewals can fail while [DNS gives the other cluster's address for your leader](incidents/connections.md#another-member-responds-at-the-leaders-peer-url).",
+      "The members must run with `--join`, and the two clusters must have [different names](#another-cluster-nearby).",
     incidents: ["neighbour"],
     when: (now) => now.joins && isIntact(now),
   },
@@ -229,7 +229,7 @@ export const guarantees: readonly Guarantee[] = [
     fault: "A member starts as an old copy of itself, as after the rollback of its volume",
     outcome: "detected later",
     condition:
-      "With `--join`, the member finds out when it reaches another member. If the copy is from a time when it was the sole voter, it serves its old data until then. One case [may never be found](#faults-that-are-not-covered): if the cluster still lists the copy's member id, the copy looks like a member that merely lags. Writes that only this member and the leader had can then be lost.",
+      "With `--join`, the member finds out when it reaches another member, except in [one case](#an-old-copy-of-a-member).",
     incidents: ["old-copy"],
     when: hasSpareVoter,
   },

@@ -1,5 +1,5 @@
 /**
- * The phase of a run in which a fault lasts. It checks the promises of docs/guarantees.md about members that half work.
+ * The phase of a run in which a fault lasts. It checks the promises of docs/faults.md about members that half work.
  *
  * - In the mode `one-faulty`, all members but one are healed. The clients of those must soon be served promptly, and keep
  *   their leases. A follower that is faulty towards all its peers must cause no change of leader.
