@@ -5,10 +5,12 @@ const docs = new URL("..", import.meta.url);
 
 const read = (page) => readFileSync(new URL(page, docs), "utf8");
 
+const linkedPage = /(?<=\]\()[\w-]+\.md/g;
+
 /** The pages of a directory, in the order in which its index links to them, or else by name. */
 function pagesIn(directory) {
   const names = readdirSync(new URL(directory, docs)).filter((name) => name.endsWith(".md"));
-  const linked = names.includes("README.md") ? read(`${directory}/README.md`).match(/(?<=\]\()[\w-]+\.md/g) : [];
+  const linked = names.includes("README.md") ? read(`${directory}/README.md`).match(linkedPage) : [];
   return [...new Set([...linked, ...names])]
     .filter((name) => name !== "README.md")
     .map((name) => `${directory}/${name}`);
@@ -18,6 +20,15 @@ function pagesIn(directory) {
 function group(text, pages, options) {
   const items = pages.map((page) => ({ text: /^# (.*)$/m.exec(read(page))[1].replaceAll("`", ""), link: `/${page}` }));
   return { text, items, collapsed: true, ...options };
+}
+
+/** A group for each section of a directory's index. */
+function subjectsIn(directory) {
+  const sections = read(`${directory}/README.md`).split(/^## /m).slice(1);
+  return sections.map((section) => {
+    const pages = section.match(linkedPage).map((name) => `${directory}/${name}`);
+    return group(section.split("\n")[0], pages);
+  });
 }
 
 /** The index of operations begins with the six pages for a first cluster. */
@@ -52,13 +63,14 @@ export default {
     sidebar: [
       { text: "Getting started", link: "/getting-started.md" },
       { text: "Concepts and guarantees", link: "/guarantees.md" },
+      { text: "Faults", link: "/faults.md" },
       { text: "Performance", link: "/performance.md" },
       group("A first cluster", operations.slice(0, 6), { collapsed: false }),
       group("Operations", operations.slice(6), { link: "/operations/README.md" }),
       group("Incidents", pagesIn("incidents"), { link: "/incidents/README.md" }),
       group("Guides", pagesIn("guides")),
       group("Reference", pagesIn("reference")),
-      group("Internals", pagesIn("internals")),
+      { text: "Internals", link: "/internals/README.md", collapsed: true, items: subjectsIn("internals") },
     ],
   },
 };

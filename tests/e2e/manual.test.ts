@@ -34,8 +34,8 @@ test.each(pages)("the links of %s lead to files and headings that exist", (page)
 const read = (path: string): string => readFileSync(join(repository, path), "utf8");
 
 /**
- * The pages that released programs, unit files, charts and type declarations name. None has named an anchor. If the
- * text that a release means has moved, the page must link to its new place. Never remove a row.
+ * The pages that released programs, unit files, charts, type declarations and release notes name. If the text that a
+ * release means has moved, the page must link to its new place. Never remove a row.
  */
 const releasedLinks: [page: string, movedTo: string[]][] = [
   ["docs/operations/install.md", []],
@@ -47,6 +47,7 @@ const releasedLinks: [page: string, movedTo: string[]][] = [
   ["docs/guides/sdk.md", []],
   ["docs/guides/etcd3.md", []],
   ["docs/reference/api.md", []],
+  ["docs/guarantees.md", ["faults.md"]],
 ];
 
 test.each(releasedLinks)("%s, which a release names, still leads to its subject", (page, movedTo) => {
@@ -74,6 +75,12 @@ test("the index of incidents links to each of their headings", () => {
         .map((anchor) => `(${name}#${anchor})`),
     );
   expect(links.filter((link) => !index.includes(link))).toEqual([]);
+});
+
+test("the index of the internals, from which the sidebar is made, links to each of their pages", () => {
+  const index = read("docs/internals/README.md");
+  const names = readdirSync(join(repository, "docs/internals"));
+  expect(names.filter((name) => !index.includes(`](${name})`))).toEqual(["README.md"]);
 });
 
 /** etcdctl has a hundred commands, and is called without a process for each. */
