@@ -1,4 +1,4 @@
-/** The table of the runs, and the promises of docs/guarantees.md that they missed. Times assume the default timeouts. */
+/** The table of the runs, and the promises of docs/faults.md that they missed. Times assume the default timeouts. */
 
 import type { Fault } from "./faults.js";
 import type { Result } from "./run.js";
@@ -49,7 +49,7 @@ function withFaultyMember(row: Row): Record<string, boolean> {
   return {
     "clients are served again within five election timeouts": longestPauseMs(row) <= 5 * electionTimeoutMs,
     "no put that begins later takes longer than an election timeout": row.lastSlowPutMs <= 5 * electionTimeoutMs,
-    "the lead does not stay on a member that slows the calls": row.finalLatencyMs <= latencyMsMax,
+    "leadership does not stay on a member that slows the calls": row.finalLatencyMs <= latencyMsMax,
     "no renewed lease is lost": row.lostLeases === 0,
     "expiry resumes": row.hasExpired,
     "a faulty follower causes no change of leader": row.faulty === 0 || row.leaderChanges === 0,

@@ -295,7 +295,7 @@ replica: false
 # Preference for this member as the leader, from 0 to 1000. A leader hands over to the healthy voter with the highest priority above its own. Any voter can still be elected.
 leader-priority: 0
 
-# Let a follower take the lead from a leader that sends heartbeats, but keeps the other voters waiting or cannot reach one of them. Give all voters the same value.
+# Let a follower take leadership from a leader that sends heartbeats, but keeps the other voters waiting or cannot reach one of them. Give all voters the same value.
 leader-takeover: true
 
 # Serve the console, a web page for managing the cluster, at /console/ of the client URLs. It needs the JSON gateway.

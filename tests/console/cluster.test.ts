@@ -103,7 +103,7 @@ test("a member of Go etcd is looked after as well, through `etcd console`", asyn
   await page.getByRole("row", { name: "/app/" }).waitFor();
 });
 
-test("three members of Go etcd: who is behind, the lead moved, and a leader that dies", async () => {
+test("three members of Go etcd: who is behind, leadership moved, and a leader that dies", async () => {
   desk = await Desk.startGo(3);
   await desk.other.keyspace("").put("level", "info");
   const [, follower] = desk.members;
@@ -151,7 +151,7 @@ test("put it right: a snapshot that etcdutl takes, and old revisions forgotten",
   await expect(desk.other.client.kv.get("level", { revision: 1 })).rejects.toThrow("compacted");
 });
 
-test("put it right, on a phone: the lead moved, a member removed, another one added", async () => {
+test("put it right, on a phone: leadership moved, a member removed, another one added", async () => {
   // Members that know each other for less than five seconds would refuse the removal.
   desk = await Desk.startThree(["--strict-reconfig-check=false"]);
   const [leader, follower] = desk.members;

@@ -79,7 +79,7 @@ test("the leader ends in the zone after restarts under load, and stays away afte
       })
       .says("ready to serve client requests", hangMs);
   const leadsInZone = async () => (await leads(a)) || (await leads(b));
-  // The far member gets the lead first, and keeps it until the zone is preferred.
+  // The far member gets leadership first, and keeps it until the zone is preferred.
   expect(await Promise.all([start(a, "0"), start(b, "0"), start(far)])).toEqual([true, true, true]);
   const farId = BigInt((await post(far, "maintenance/status")).header.member_id).toString(16);
   const endpoints = `--endpoints=${members.map(({ clientUrl }) => clientUrl).join()}`;

@@ -52,7 +52,7 @@ export const leaseCommand: Command = {
       name: "keep-alive",
       usage: "[options] <leaseID>",
       short: "Keeps leases alive (renew)",
-      flags: [flag("once", "Resets the keep-alive time to its original value and cobrautl.Exits immediately")],
+      flags: [flag("once", "Resets the keep-alive time to its original value and exits immediately")],
       run: async ({ args, flags, connect, io }) => {
         const [text] = args;
         if (text === undefined || args.length > 1) {

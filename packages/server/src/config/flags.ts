@@ -376,7 +376,7 @@ export const flags = {
   "leader-priority": { kind: "int", default: "0", file: "leader-priority", support: "full", group: "etcd-ts",
     help: "Preference for this member as the leader, from 0 to 1000. A leader hands over to the healthy voter with the highest priority above its own. Any voter can still be elected." },
   "leader-takeover": { kind: "bool", default: "true", file: "leader-takeover", support: "full", group: "etcd-ts",
-    help: "Let a follower take the lead from a leader that sends heartbeats, but keeps the other voters waiting or cannot reach one of them. Give all voters the same value." },
+    help: "Let a follower take leadership from a leader that sends heartbeats, but keeps the other voters waiting or cannot reach one of them. Give all voters the same value." },
   "enable-console": { kind: "bool", default: "true", file: "enable-console", support: "full", group: "etcd-ts",
     help: "Serve the console, a web page for managing the cluster, at /console/ of the client URLs. It needs the JSON gateway." },
   "cluster-active-size": { kind: "ignored", default: "", file: "", support: "inert", group: "Ignored",

@@ -165,7 +165,7 @@ describe("move-leader", () => {
 
   test.each([
     ["begins", 1n, [2n], []],
-    ["fails if the lead is lost", 3n, [], [["notLeader"]]],
+    ["fails if leadership is lost", 3n, [], [["notLeader"]]],
   ])(
     "waits after an early election until the usual lease extension is enough, and then %s",
     async (_, leader, ids, results) => {
@@ -233,7 +233,7 @@ describe("a change of the leader", () => {
   });
 });
 
-describe("the confirmation of the lead", () => {
+describe("the confirmation of leadership", () => {
   /** Member 1 leads five voters. At 5000 ms, members 3 and 5 respond to a heartbeat. */
   async function leaderOfFive(lastResponse = {}) {
     const member = setUp([1n, 2n, 3n, 4n, 5n]);

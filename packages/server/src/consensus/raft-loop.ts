@@ -257,7 +257,7 @@ export class RaftLoop {
     return state;
   }
 
-  /** On a follower, `to` is the member itself, which asks the leader for the lead. */
+  /** On a follower, `to` is the member itself, which asks the leader for leadership. */
   transferLeader(to: NodeId): void {
     this.#traffic.pacing.release();
     // Earlier proposals, such as the revocation of an expired lease, are this leader's decisions, so they go first.

@@ -99,7 +99,7 @@ describe("the handover to a preferred voter", () => {
 
   test.each([
     ["a term has begun", { term: 3 }],
-    ["the lead was lost", { isLeader: false }],
+    ["leadership was lost", { isLeader: false }],
     ["another transfer has begun", { isTransferring: true }],
   ])("does not begin if during the last round %s", async (_, change) => {
     const { did, runUntil } = await leaderAt(10_000, { responseMs: 10 });
@@ -136,7 +136,7 @@ describe("the cluster report", () => {
     ["is Go etcd", { responses: { 2: "unsupported" } }, "it does not respond"],
     ["stores late", { match: { 2: 9 } }, "it lags behind the leader"],
     ["applies late", responds({ appliedIndex: 9 }), "it lags behind the leader"],
-    ["knows of its own long pause", responds({ pauses: pausesOf([2n], 60_000) }), "it did not take or keep the lead"],
+    ["knows of its own long pause", responds({ pauses: pausesOf([2n], 60_000) }), "it did not take or keep leadership"],
   ])("says why a preferred voter that %s does not lead, and the log says it once", async (_, change, reason) => {
     const { preferred, logger, did, runUntil } = await leaderAt(1000, change);
     expect(preferred.view).toEqual({ priority: 0, isHeld: false, reasons: { 2: reason } });
@@ -246,7 +246,7 @@ test("a voter responds with its state and with the members that it hears", () =>
   expect(preferred.respond(request).unfit).toBe("stopping");
 });
 
-test("a member that cannot have peers hears nobody and keeps the lead", async () => {
+test("a member that cannot have peers hears nobody and keeps leadership", async () => {
   const { preferred, did } = await leaderAt(12_000, { priorities: { 1: 5 } }, () => ({ peers: undefined }));
   expect([preferred.respond(healthy).hears, did.transfers]).toEqual([[], []]);
 });

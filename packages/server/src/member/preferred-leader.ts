@@ -79,7 +79,7 @@ const stableTimeouts = 10;
 const settleMs = 5000;
 /** Election timeouts between two rounds while no voter has a higher priority than the leader. */
 const timeoutsAtRest = 4;
-/** A leader that stops after this long has kept the lead. It is well above the hour that a lease must get to expire. */
+/** A leader that stops after this long has kept leadership. It is well above the hour that a lease must get to expire. */
 const keptLeadMs = 2 * 3_600_000;
 
 /** A report, with the start of its round and the commit index of the round before. */
@@ -256,7 +256,7 @@ export class PreferredLeader {
       if (heldMs > 0) this.#explain(seen, voter, "an operator has moved the leader", heldMs);
       else if (obstacle !== undefined) this.#explain(seen, voter, obstacle, 0);
       else if (nowMs - healthySince < stableMs && voter.pausedMs <= stableMs) continue;
-      else if (voter.pausedMs > 0) this.#explain(seen, voter, "it did not take or keep the lead", voter.pausedMs);
+      else if (voter.pausedMs > 0) this.#explain(seen, voter, "it did not take or keep leadership", voter.pausedMs);
       else if (voter.priority > (best?.priority ?? 0)) best = voter;
     }
     if (voters.some(({ id }) => (connectedSince(id) ?? Number.NEGATIVE_INFINITY) > nowMs - settleMs)) seen.reasons = {};
@@ -347,7 +347,7 @@ export class PreferredLeader {
     });
   }
 
-  /** Whether the voter's own delays are so long, and so unlike another's, that the lead would be taken from it again. */
+  /** Whether the voter's own delays are so long, and so unlike another's, that leadership would be taken from it again. */
   #isSlow({ progress }: PreferenceResponse): boolean {
     const { takeover } = this.#ports;
     if (progress === undefined || takeover === undefined) return false;

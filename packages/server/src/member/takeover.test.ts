@@ -230,7 +230,7 @@ describe("the test of a follower's bandwidth", () => {
 describe("a follower that is served, and whose fellow cannot reach the leader,", () => {
   const served = { waitMs: 0, incoming: { 3: cutOff }, responses: { 3: cutOff } };
 
-  test("asks for the lead once the link between them has proved steady", async () => {
+  test("asks for leadership once the link between them has proved steady", async () => {
     const { did, handovers } = await voterAt(4000, served);
     expect(did).toMatchObject({ campaignedAt: [], askedAt: [2700], announcements: 1 });
     expect(handovers).toEqual({ "slow-leader": 0, "cut-link": 1 });

@@ -335,7 +335,7 @@ export class Takeover {
   #askForLead(cutOff: Fellow): void {
     const { consensus, counts, logger } = this.#ports;
     counts.handovers["cut-link"]++;
-    logger.log("warn", "asking for the lead, because another voter cannot reach the leader", {
+    logger.log("warn", "asking for leadership, because another voter cannot reach the leader", {
       ...this.#attempted(),
       "cut-off-member-id": cutOff.id.toString(16),
     });

@@ -32,6 +32,6 @@ test.each(slowConditions)("a cluster with %s keeps its leader", async (lasting) 
   expect(await violationOf({ mode: "all-slow", lasting })).toBeUndefined();
 });
 
-test("syncs that often take longer than an election timeout on all members do not pass the lead around", async () => {
+test("syncs that often take longer than an election timeout on all members do not pass leadership around", async () => {
   expect(await violationOf({ mode: "all-slow", lasting: "erratic-disks", seconds: 90 })).toBeUndefined();
 });

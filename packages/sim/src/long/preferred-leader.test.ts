@@ -186,10 +186,10 @@ describe("a failing preferred member", () => {
       await zones.restart(others[ledAt.length % 2]!);
     }
     expect(ledAt.at(-1)! - ledAt.at(-2)!).toBeGreaterThan(5 * minuteMs);
-    expect([...zones.reasons]).toContain("it did not take or keep the lead");
+    expect([...zones.reasons]).toContain("it did not take or keep leadership");
   });
 
-  test("whose disk hangs does not get the lead while it lags", async () => {
+  test("whose disk hangs does not get leadership while it lags", async () => {
     const zones = new Zones([1, 0, 0]);
     await zones.elect(zones.nodes[1]);
     zones.hang(zones.nodes[0]);

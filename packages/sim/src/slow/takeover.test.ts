@@ -38,18 +38,18 @@ test("followers without clients replace a leader that cannot commit, but not thr
   expect(count("stalled-wal")).toBe(1);
 });
 
-test("a priority does not return the lead to a member that was replaced", async () => {
+test("a priority does not return leadership to a member that was replaced", async () => {
   const { scenario, cluster, strike, replaced } = await start({ priorities: [1, 0, 0] });
   await scenario.until("the preferred member leads", 20_000, () => cluster.leader === cluster.nodes[0]);
   await replaced(await strike());
   cluster.fabric.links.clear();
   await scenario.run(8000);
-  expect(scenario.reasons).toContain("it did not take or keep the lead");
+  expect(scenario.reasons).toContain("it did not take or keep leadership");
   await scenario.run(17_000);
   expect(cluster.leader).not.toBe(cluster.nodes[0]);
 });
 
-test("a follower asks for the lead when the link between the leader and the third member is cut", async () => {
+test("a follower asks for leadership when the link between the leader and the third member is cut", async () => {
   const { scenario, cluster, count } = await start();
   const leader = await scenario.leader();
   const [cutOff, between] = cluster.nodes.filter((node) => node !== leader);

@@ -12,7 +12,7 @@ const seeds = inject("isFullCount") ? [1, 2, 3] : [1];
 const forGood = { losesPower: false, downMs: 1e9 };
 
 async function started(seed: number, overrides: Overrides = {}) {
-  // A takeover would rightly move the lead away from a cut link.
+  // A takeover would rightly move leadership away from a cut link.
   const scenario = new Scenario(seed, { preVote: true, takeovers: false, ...overrides });
   const leader = await scenario.leader();
   const { nodes, fabric } = scenario.cluster;
