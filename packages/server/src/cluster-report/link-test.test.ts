@@ -13,7 +13,11 @@ async function tested(msOf, { offsetMs = 0, url = "http://peer", sendsLarge = tr
     if (ms > timeoutMs) throw new Error("timed out");
     return { status: 200, body: Buffer.from(probeResponse(now - ms / 2 + offsetMs, 0)) };
   };
-  const ports = { clock: { now: () => now, wallTime: () => now }, network: { post }, isWanted: () => true };
+  const setTimer = (ms, callback) => {
+    now += ms;
+    callback();
+  };
+  const ports = { clock: { now: () => now, wallTime: () => now, setTimer }, network: { post }, isWanted: () => true };
   const link = await testLink(ports, { id: 2n, peerUrls: [url] }, { sendsLarge });
   expect(now).toBeLessThan(2200);
   return link;
@@ -48,6 +52,14 @@ test("distance is not taken for a difference of the clocks", async () => {
 test("a closed connection points to a certificate only with TLS", async () => {
   expect((await tested(() => "socket hang up", { url: "https://peer" })).isCertificateRefused).toBe(true);
   expect((await tested(() => "socket hang up")).isCertificateRefused).toBeUndefined();
+});
+
+test.each([
+  ["stops", "connect ECONNREFUSED"],
+  ["is back at once", 2],
+])("a reset connection to a peer that %s points to no certificate", async (_, next) => {
+  const link = await tested((_, count) => (count === 0 ? "read ECONNRESET" : next), { url: "https://peer" });
+  expect(link.isCertificateRefused).toBeUndefined();
 });
 
 test("strangers count while they keep calling", () => {
