@@ -13,14 +13,16 @@ afterEach(() => {
 
 /** Three members that respond as Go's do with authentication enabled. */
 async function cluster() {
-  const state = { leader: "b", tokensSeenBy: new Set<string>() };
+  const state = { leader: "b", tokensSeenBy: new Set<string>(), report: "{}", metrics: "" };
   const members: { ID: string; name: string; clientURLs: string[] }[] = [];
   for (const id of ["a", "b", "c"]) {
     const server = createServer(({ url, headers }, response) => {
       if (headers.authorization !== undefined) state.tokensSeenBy.add(id);
       const raft = { id, term: 2, vote: "b", commit: 9, applied: 8, lead: state.leader };
       if (url === "/debug/vars") response.end(JSON.stringify({ "raft.status": raft }));
+      else if (url === "/console/cluster.json") response.end(state.report);
       else if (url === "/metrics") {
+        response.write(id === state.leader ? state.metrics : "");
         response.end(
           `etcd_network_active_peers{Local="a",Remote="b"} 1\netcd_network_active_peers{Local="a",Remote="c"} 0\netcd_network_known_peers{Local="a",Remote="c"} 1\n`,
         );
@@ -62,4 +64,15 @@ test("when the leader dies, requests go to another endpoint, and the last leader
       { kind: "failed" },
     ]);
   expect(monitor.endpoint).toBe(endpoints[0]);
+});
+
+const backup = { kind: "continuous", lagSeconds: 70 };
+
+test.each([
+  ["cluster report", { report: JSON.stringify({ members: [{ probe: { view: { id: "11", backup } } }] }) }],
+  ["metrics", { metrics: "etcd_ts_backup_lag_seconds 70\n" }],
+])("a backup that is behind is seen in a member's %s", async (_, responses) => {
+  const { state, monitor } = await cluster();
+  Object.assign(state, responses);
+  expect((await monitor.report("token")).members[1]?.probe.view?.backup).toMatchObject(backup);
 });

@@ -162,8 +162,12 @@ export class ClusterMonitor {
     const view = [...originsOf(member), ...probes.keys()]
       .map((origin) => viewOf(probes.get(origin)))
       .find((each) => each?.id === member.id);
-    if (view !== undefined)
-      return { kind: "responded", view: view.leader === "0" ? { ...view, ...this.#lastLeader } : view };
+    if (view !== undefined) {
+      const relayed = [...probes.values()].flatMap((each) => each.relayed ?? []).find((each) => each.id === view.id);
+      const { backup = view.backup, autoMembership = view.autoMembership } = relayed ?? {};
+      const known = { ...relayed, ...view, backup, autoMembership };
+      return { kind: "responded", view: view.leader === "0" ? { ...known, ...this.#lastLeader } : known };
+    }
     if (this.#members !== undefined && member.name === "") return { kind: "unstarted" };
     const named = [...this.#endpointIds].filter(([, id]) => id === member.id).map(([origin]) => origin);
     const [probe] = [...named, ...originsOf(member)].flatMap((origin) => probes.get(origin)?.probe ?? []);

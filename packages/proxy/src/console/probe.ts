@@ -1,6 +1,16 @@
 /** Reads a member's view of the cluster from `/debug/vars` and `/metrics`, which need neither a token nor a quorum. */
 
-import { knownPeersIn, type Probe, type ProgressView, progressPath, samples, viewIn } from "@etcd-ts/api/internal";
+import {
+  type ClusterReport,
+  knownPeersIn,
+  type MemberView,
+  type Probe,
+  type ProgressView,
+  progressPath,
+  samples,
+  viewIn,
+  viewsIn,
+} from "@etcd-ts/api/internal";
 import { ZonedUrl } from "@etcd-ts/grpc/internal";
 import { fetchText } from "./fetch-text.js";
 import type { MemberRequest } from "./member-request.js";
@@ -10,11 +20,14 @@ export interface EndpointProbe {
   /** Ids of the members that it knows of, connected or not. */
   readonly peers: readonly string[];
   readonly isLearner: boolean;
+  /** The views in its cluster report, which say more than metrics, for example of backups. Go etcd has no report. */
+  readonly relayed?: readonly MemberView[];
 }
 
 /** Never rejects. */
 export async function probeEndpoint(endpoint: URL, send: MemberRequest): Promise<EndpointProbe> {
   try {
+    const reporting = viewsAt(endpoint, send);
     const [variables, metrics, progress] = await Promise.all(
       ["/debug/vars", "/metrics", progressPath].map((path) => fetchText({ url: new ZonedUrl(path, endpoint), send })),
     );
@@ -22,10 +35,35 @@ export async function probeEndpoint(endpoint: URL, send: MemberRequest): Promise
     const peers = knownPeersIn(metrics);
     const isLearner = samples(metrics, "etcd_server_is_learner").length > 0;
     // Go etcd and earlier releases do not report their progress.
-    const view = { ...viewIn(variables, metrics), ...(progress && { progress: JSON.parse(progress) as ProgressView }) };
-    return { probe: { kind: "responded", view }, peers, isLearner };
+    const view = {
+      ...viewIn(variables, metrics),
+      backup: backupIn(metrics),
+      ...(progress && { progress: JSON.parse(progress) as ProgressView }),
+    };
+    // The report waits as long for a silent peer as this request waits for the report, which is then ready for a second one.
+    return {
+      probe: { kind: "responded", view },
+      peers,
+      isLearner,
+      relayed: (await reporting) ?? (await viewsAt(endpoint, send)) ?? [],
+    };
   } catch (error) {
     const message = error instanceof Error ? error.message || String((error as NodeJS.ErrnoException).code) : "";
     return { probe: { kind: "failed", error: message }, peers: [], isLearner: false };
   }
+}
+
+/** Undefined if the request has failed. */
+function viewsAt(endpoint: URL, send: MemberRequest): Promise<readonly MemberView[] | undefined> {
+  return fetchText({ url: new ZonedUrl("/console/cluster.json", endpoint), send })
+    .then((text) => (text === undefined ? [] : viewsIn(JSON.parse(text) as ClusterReport)))
+    .catch(() => undefined);
+}
+
+/** A member with `--enable-console=false` has no report, but the metrics of a leader show the lag of its backup. */
+function backupIn(metrics: string): MemberView["backup"] {
+  const lagSeconds = Number(/^etcd_ts_backup_lag_seconds (\S+)$/m.exec(metrics)?.[1] ?? 0);
+  return lagSeconds > 0
+    ? { kind: "continuous", lagSeconds, isFailing: false, failures: 0, revision: 0, bytes: 0 }
+    : undefined;
 }
