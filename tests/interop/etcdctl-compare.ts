@@ -308,7 +308,7 @@ function render(stdout: Buffer, step: Omit<Step, "args">): string {
 
 /** Flags of `make-mirror`, `put` and `snapshot restore` that Go's lack. */
 const addedFlags =
-  /^(?: +--(?:checkpoint-key|prune|leases) | *--ttl\s| *--for-go\s| *--.*a directory or URL of backups).*\n/gm;
+  /^(?: +--(?:checkpoint-key|prune|leases) | *--ttl\s| *--for-go\s| *--at-least\s| *--.*a directory or URL of backups).*\n/gm;
 
 function usageOf(help: string): string {
   return help
