@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
 import { Authority } from "../certificates/authority.js";
 import { until } from "../cluster/cluster.js";
+import { freePort } from "../ports.js";
 import { foreignPrograms, repository } from "../repository.js";
 import { type Flags, Program } from "./program.js";
 
@@ -23,6 +24,7 @@ interface Check {
 
 interface Report {
   readonly code: number;
+  readonly isSeenWorking: boolean;
   readonly members: readonly { readonly name: string; readonly state: string }[];
   readonly checks: readonly Check[];
   /** `severity check` of each warning and critical result. A test machine's disk may really be slow. */
@@ -94,14 +96,14 @@ class Subject {
     for (;;) {
       const { code, out, error } = await this.shell(`etcdctl doctor -w json ${flags}`);
       assert(out.startsWith("{"), error);
-      const { members, checks } = JSON.parse(out) as Report;
+      const { isSeenWorking, members, checks } = JSON.parse(out) as Report;
       const bad = checks.filter(({ severity }) => severity === "warning" || severity === "critical");
       assert.equal(code, bad.some(({ severity }) => severity === "critical") ? 2 : Math.min(bad.length, 1));
       const found = [
         ...new Set(bad.filter(({ check }) => check !== "disk").map((each) => `${each.severity} ${each.check}`)),
       ];
       const commands = checks.flatMap(({ steps }) => steps.flatMap((step) => step.commands));
-      if (found.join() === problems.join()) return { code, members, checks, problems: found, commands };
+      if (found.join() === problems.join()) return { code, isSeenWorking, members, checks, problems: found, commands };
       assert(performance.now() < deadlineMs, `expected ${problems}: ${out}`);
     }
   }
@@ -111,11 +113,12 @@ class Subject {
     await use(client).finally(() => client.close());
   }
 
-  /** Runs the two commands that recover the cluster from its first member, and `use` while that runs. */
+  /** Recovers the cluster from its first member with doctor's last commands, and calls `use` while that runs. */
   async recover(commands: readonly string[], use: () => Promise<void>): Promise<void> {
     const [copy = "", start = ""] = commands;
     if (!start.includes("--force-new-cluster")) {
-      for (const command of commands) assert.equal((await this.shell(command, "secret\n")).code, 0, command);
+      for (const command of [start, `${start} --apply`])
+        assert.equal((await this.shell(command, "secret\n")).code, 0, command);
       return use();
     }
     await this.first.stop();
@@ -143,7 +146,7 @@ export async function lostQuorum(kind: DoctorKind): Promise<void> {
   const report = await subject.expect(["critical quorum", "warning members"]);
   assert.match(messageOf(report, "quorum"), /^1 of 3 voting members is reachable/);
   const loss = kind === "go" ? /from m1, .* loses every write after index \d+ \(revision 2\)/ : /loses every write/;
-  assert.match(report.checks[0]?.steps[1]?.text ?? "", loss);
+  assert.match(report.checks[0]?.steps.map(({ text }) => text).join(" ") ?? "", loss);
   await subject.recover(report.commands.slice(-2), async () => {
     assert.equal((await subject.expect([])).members.length, 1);
     await subject.withClient(async ({ kv }) => assert.equal((await kv.get("greeting")).count, 1));
@@ -173,12 +176,12 @@ export async function replicaAhead({ isAuthEnabled }: { readonly isAuthEnabled: 
   await Promise.all(subject.members.slice(1).map((member) => member.stop("SIGKILL")));
   subject.boot(voter);
   const endpoints = `--endpoints=${replica.clientUrl}`;
-  const commands = await until("the voter in doctor's report", patienceMs, async () => {
+  const plan = await until("the voter in doctor's report", patienceMs, async () => {
     const report = await subject.expect(["critical quorum", "warning members"], endpoints);
-    return messageOf(report, "quorum").startsWith("1 of 3") ? report.commands.slice(-2) : undefined;
+    return messageOf(report, "quorum").startsWith("1 of 3") ? report.commands.at(-1) : undefined;
   });
-  assert.match(await subject.succeed(commands[0] ?? ""), /r1 \(replica \w+\) is the source/);
-  assert.match(await subject.succeed(commands[1] ?? ""), /m1 is a voter again/);
+  assert.match(await subject.succeed(plan), /r1 \(replica \w+\) is the source/);
+  assert.match(await subject.succeed(`${plan} --apply`), /m1 is a voter again/);
   assert(await voter.ready(), voter.log);
   assert.equal(await subject.succeed(`${at(voter)} get key --print-value-only`), "5\n");
 }
@@ -188,13 +191,14 @@ async function deadAndUnstartedMembers(kind: DoctorKind): Promise<void> {
   const dead = subject.members[2] as Program;
   await dead.stop("SIGKILL");
   rmSync(dead.dataDirectory, { recursive: true });
-  const two = async (): Promise<readonly string[] | undefined> => {
-    const { commands } = await subject.expect(["warning members"]);
-    return commands.length === 2 ? commands : undefined;
+  const unreachable = async (): Promise<readonly string[] | undefined> => {
+    const report = await subject.expect(["warning members"]);
+    return messageOf(report, "members").includes("is unreachable") ? report.commands : undefined;
   };
-  const [check = "", replace = ""] = await until("advice to replace it", patienceMs, two);
+  const [check = "", ...others] = await until("the dead member", patienceMs, unreachable);
+  assert.deepEqual(others, []);
   assert.match((await subject.shell(check)).error, /Failed to get the status of endpoint/);
-  const replaced = subject.shell(replace);
+  const replaced = subject.shell(`etcdctl --endpoints=${subject.first.clientUrl} member replace ${dead.name}`);
   const unstarted = async (): Promise<Report | undefined> => {
     const { out } = await subject.shell(`etcdctl doctor --endpoints=${subject.first.clientUrl}`);
     return out.includes("has never started") ? subject.expect(["warning members"]) : undefined;
@@ -210,10 +214,10 @@ async function deadAndUnstartedMembers(kind: DoctorKind): Promise<void> {
   assert.equal((await subject.expect([])).members.length, 3);
 }
 
-async function alarmsAndHistory(kind: DoctorKind): Promise<void> {
+export async function alarmsAndHistory(kind: DoctorKind): Promise<void> {
   const subject = await Subject.start(kind, 1, () => ({ "quota-backend-bytes": String(8 << 20) }));
   // The printed commands must work although etcdctl refuses a flag beside its variable.
-  subject.variables = { ETCDCTL_ENDPOINTS: subject.first.clientUrl };
+  subject.variables = { ETCDCTL_ENDPOINTS: subject.first.clientUrl, ETCDCTL_COMMAND_TIMEOUT: "60s" };
   const cure = async (...problems: readonly string[]): Promise<void> => {
     for (const command of (await subject.expect(problems, "")).commands) await subject.succeed(command);
     await subject.expect([], "");
@@ -225,7 +229,10 @@ async function alarmsAndHistory(kind: DoctorKind): Promise<void> {
       for (;;) await kv.put("large", "x".repeat(100_000));
     };
     await assert.rejects(fill, /database space exceeded/);
-    await cure("critical alarms", "warning quota");
+    const { commands } = await subject.expect(["critical alarms", "warning quota"], "");
+    // Automatic maintenance may have done the same already.
+    for (const command of [...commands, ...commands]) await subject.succeed(command);
+    await subject.expect([], "");
     await kv.put("large", "fits again");
   });
 }
@@ -291,6 +298,31 @@ async function twoClusters(kind: DoctorKind): Promise<void> {
   await one.expect(["critical endpoints"], `--endpoints=${one.first.clientUrl},${other.first.clientUrl}`);
 }
 
+export async function behindProxy(kind: DoctorKind): Promise<void> {
+  const subject = await Subject.start(kind, 3);
+  const address = `127.0.0.1:${await freePort()}`;
+  const program = kind === "go" ? join(foreignPrograms, "etcd") : join(repository, "bin/etcd");
+  const endpoints = subject.members.map(({ clientUrl }) => clientUrl).join();
+  const words = ["grpc-proxy", "start", `--endpoints=${endpoints}`, `--listen-addr=${address}`];
+  const proxy = spawn(program, words, { cwd: subject.first.directory, stdio: "ignore" });
+  try {
+    for (const given of [address, `${address},${subject.first.clientUrl}`]) {
+      const report = await subject.expect([], `--endpoints=${given}`);
+      assert.equal(report.members.length, 3);
+    }
+    await subject.members[2]?.stop("SIGKILL");
+    await subject.expect(["warning members"], `--endpoints=${address}`);
+  } finally {
+    proxy.kill("SIGKILL");
+  }
+}
+
+export async function grpcOnlyPort(kind: DoctorKind): Promise<void> {
+  const url = `http://127.0.0.1:${await freePort()}`;
+  const subject = await Subject.start(kind, 1, () => ({ "listen-client-http-urls": url }));
+  await until("a member that works", patienceMs, async () => (await subject.expect([])).isSeenWorking || undefined);
+}
+
 export const doctorCases: Readonly<Record<string, (kind: DoctorKind) => Promise<void>>> = {
   lostQuorum,
   deadAndUnstartedMembers,
@@ -299,4 +331,6 @@ export const doctorCases: Readonly<Record<string, (kind: DoctorKind) => Promise<
   securedWithoutQuorum,
   restartedWithoutQuorum,
   twoClusters,
+  behindProxy,
+  grpcOnlyPort,
 };

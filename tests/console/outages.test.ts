@@ -103,7 +103,7 @@ describe.each(["ours", "Go"])("%s", (kind) => {
     await role(page, third, "Unreachable");
     await heading(page, "The cluster is degraded");
     expect(await row(page, leader).locator(".links .down").allTextContents()).toEqual([`${third.name} disconnected`]);
-    await page.getByText(/member replace [0-9a-f]+$/).waitFor();
+    await page.getByText(/docs\/operations\/replace\.md/).waitFor();
     await screenshot(page, `${kind}-follower`);
 
     await leader.stop({ force: true });
@@ -116,8 +116,7 @@ describe.each(["ours", "Go"])("%s", (kind) => {
     await badge(page, "No quorum");
     await page.getByText("1 of 3 voting members is reachable").waitFor();
     await page.getByText(`The last leader was ${leader.name}`).waitFor();
-    const command =
-      kind === "ours" ? / recover --lost=\S+ --apply/ : `etcd --force-new-cluster --name=${serving.name} `;
+    const command = kind === "ours" ? / recover --lost=\S+$/ : `etcd --force-new-cluster --name=${serving.name} `;
     await page.getByText(command).waitFor();
     expect(await row(page, serving).locator('[data-label="Commit index"]').textContent()).toMatch(/^[1-9]\d*$/);
     await screenshot(page, `${kind}-no-quorum`);

@@ -214,9 +214,7 @@ test("when all voters are lost, a new cluster is restored from its snapshot or f
   const { voter, replica, own } = await start();
   await own.kv.put("key", "value");
   await voter.process.stop({ force: true });
-  await expect
-    .poll(() => doctor(replica))
-    .toContain(`${replica.endpoint} etcdctl recover --lost=${voter.name} --apply`);
+  await expect.poll(() => doctor(replica)).toContain(`${replica.endpoint} etcdctl recover --lost=${voter.name}\n`);
   const [saved, salvaged] = [join(replica.directory, "saved.db"), join(replica.directory, "salvaged.db")];
   expect((await etcdctl(replica.endpoint, ["snapshot", "save", saved])).exit).toBe(0);
   await replica.stop();

@@ -123,14 +123,13 @@ test("when each of three members has a flipped bit, the command that doctor prin
     runTool([...ourTool("etcdctl"), "doctor", `--endpoints=${endpoints}`]).output;
   const commandIn = (output: string) => /etcdutl (salvage .*)/.exec(output)?.[1];
 
-  const stopped = commandIn(doctor(processes.map(({ endpoint }) => endpoint)));
+  expect(commandIn(doctor(processes.map(({ endpoint }) => endpoint)))).toBeUndefined();
   const boots = Promise.allSettled(processes.map((process) => process.boot()));
   const peerUrls = cluster.members.map(({ peerUrl }) => peerUrl);
   const waiting = await until("the diagnosis", 120_000, async () => {
     await new Promise((resolve) => setTimeout(resolve, 500));
     return /Every member that responds has damaged data[\s\S]*/.exec(doctor(peerUrls))?.[0];
   });
-  expect(commandIn(waiting)).toBe(stopped);
   await Promise.all(processes.map((process) => process.stop({ force: true })));
   await boots;
 
@@ -141,7 +140,7 @@ test("when each of three members has a flipped bit, the command that doctor prin
     ...variables,
     "sh",
     "-c",
-    `cd ${output} && "$@" ${stopped}`,
+    `cd ${output} && "$@" ${commandIn(waiting)}`,
     "sh",
     ...ourTool("etcdutl"),
   ]);

@@ -10,6 +10,8 @@ export interface Io {
   error(text: string): void;
   /** Where progress may be shown: standard error, when it is a terminal. */
   readonly terminal: Terminal | undefined;
+  /** The width of standard output, when it is a terminal. */
+  readonly outputColumns?: number | undefined;
   /** All of standard input. With `bytesMax`, it may stop reading as soon as it has more than that. */
   readInput(bytesMax?: number): Promise<Uint8Array>;
   /** Standard input line by line, without the line feeds. */

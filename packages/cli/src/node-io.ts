@@ -4,6 +4,7 @@ import { spawn } from "node:child_process";
 import { writeSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
+import { isatty } from "node:tty";
 import type { Io, ProgramFailure } from "./command.js";
 import { ExitError, fileErrorText } from "./exit.js";
 import { quote } from "./go-text.js";
@@ -26,6 +27,10 @@ export function nodeIo(): Io {
       return stderr.isTTY === true
         ? { columns: stderr.columns || 80, write: (text: string) => writeAll(2, text) }
         : undefined;
+    },
+    get outputColumns() {
+      // Opening `process.stdout` would make a pipe non-blocking.
+      return isatty(1) ? process.stdout.columns || 80 : undefined;
     },
     readInput,
     lines: inputLines,

@@ -24,6 +24,9 @@ export function toCurrentIo(io: Io): CurrentIo {
     get terminal() {
       return io.terminal;
     },
+    get outputColumns() {
+      return io.outputColumns;
+    },
     out: (text) => io.out(text),
     error: (text) => io.error(text),
     readInput: (bytesMax) => io.readInput(bytesMax),

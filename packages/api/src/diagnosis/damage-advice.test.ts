@@ -21,7 +21,7 @@ function stepsFor(repair, [voters, learners]) {
       repair: at === 0 ? repair : undefined,
     };
     const probe = { kind: "responded", view };
-    return { id: view.id, name: `m${at}`, peerUrls: [], clientUrls: [], isLearner: at >= voters, probe };
+    return { id: view.id, name: `m${at}`, peerUrls: ["p"], clientUrls: ["c"], isLearner: at >= voters, probe };
   });
   const context = { state: { members, alarms: [] }, words: diagnosisWords, revision: 1, isAuthEnabled: false };
   return remedyFor({ kind: "quarantined", member: members[0] }, context)

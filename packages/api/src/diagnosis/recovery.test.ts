@@ -144,8 +144,8 @@ test("a restore bumps the revision and founds a cluster with a new token", () =>
 test("a forced start has the member's flags where they are known, and otherwise variables", () => {
   const state = lost({ ...up("1", 10), name: "" }, up("4", 10));
   const known = advice(state, { commandLineOf: () => ({ flags: ["--a", "--b"], dataDir: "/d//" }) });
-  expect(known).toContain(`${steps.useUsualEnvironment} ${steps.copyLog}`);
-  expect(known).toContain("cp -a -H /d// /d.backup\netcd --force-new-cluster --a --b");
+  expect(known).toContain(`${steps.copyLog}\ncp -a -H /d// /d.backup\nOnly in that case: `);
+  expect(known).toContain(`${steps.useUsualEnvironment}\netcd --force-new-cluster --a --b`);
   expect(advice(state)).toContain(steps.addUsualFlags);
   expect(advice(state)).toContain(`cp -a -H "\${DATA_DIR:?}" "\${DATA_DIR%/}.backup"`);
   expect(advice(state)).toContain(`--name="\${NAME:?}" --data-dir="\${DATA_DIR:?}"`);

@@ -5,7 +5,7 @@ import { absenceOf, isWaiting } from "./codes.js";
 import { mayDiverge } from "./histories.js";
 import { lostFlag } from "./recovery-plan.js";
 import { shellWord } from "./shell.js";
-import { checks, etcdctlAt, etcdctlFor, memberUrl, type RemedyContext, type Step, variable } from "./steps.js";
+import { checks, etcdctlAt, etcdctlFor, memberUrl, type RemedyContext, type Step, urlsOf, variable } from "./steps.js";
 import { hasAutoMembership, isUp } from "./topology.js";
 import type { DiagnosisWords } from "./words.js";
 
@@ -59,9 +59,9 @@ function recoverySteps(context: RemedyContext): readonly Step[] {
   return [
     ...starts,
     ...comparisonSteps(context, best),
-    ...(best.isLearner ? restoreSteps(context, best) : [forcedStartStep(context, best)]),
+    ...(best.isLearner ? restoreSteps(context, best) : forcedStartSteps(context, best)),
     ...disarmSteps(context, best),
-    { text: last.join(" "), commands: [] },
+    ...last.map((text) => ({ text, commands: [] })),
   ];
 }
 
@@ -80,15 +80,15 @@ function hasRecoveryRoute({ probe: { view } }: ReportedMember): boolean {
   return view?.log !== undefined || major > 1 || (major === 1 && minor >= 5);
 }
 
+/** Only the operator can know that the others are lost for good, so the command is the one that changes nothing. */
 function recoverStep(context: RemedyContext, sources: readonly ReportedMember[]): Step {
   const { state, words } = context;
   const lost = state.members.filter((member) => !isUp(state, member));
-  const command = etcdctlFor(context, sources, "recover");
-  return { text: words.steps.recover, commands: [command, `${command} ${lostFlag(state, lost)} --apply`] };
+  return { text: words.steps.recover, commands: [etcdctlFor(context, sources, `recover ${lostFlag(state, lost)}`)] };
 }
 
 /** For Go etcd and releases before 1.5. */
-function forcedStartStep({ words, commandLineOf }: RemedyContext, voter: ReportedMember): Step {
+function forcedStartSteps({ words, commandLineOf }: RemedyContext, voter: ReportedMember): readonly Step[] {
   const known = commandLineOf?.(voter);
   const name = voter.name === "" ? variable("NAME") : shellWord(voter.name);
   const flags = known?.flags.map(shellWord).join(" ") ?? `--name=${name} --data-dir=${variable("DATA_DIR")}`;
@@ -98,13 +98,16 @@ function forcedStartStep({ words, commandLineOf }: RemedyContext, voter: Reporte
       : [known.dataDir, ...(known.walDir ? [known.walDir] : [])].map(
           (path) => `${shellWord(path)} ${shellWord(`${path.replace(/\/+$/, "")}.backup`)}`,
         );
-  const text = [
-    words.forceNewCluster(nameOf(voter), positionOf(voter, words)),
-    known === undefined ? words.steps.addUsualFlags : words.steps.useUsualEnvironment,
-    ...(known?.walDir ? [] : [words.steps.copyLog]),
-  ].join(" ");
-  // Under systemd the data directory is a symbolic link, and without -H only the link would be copied.
-  return { text, commands: [...copies.map((paths) => `cp -a -H ${paths}`), `etcd --force-new-cluster ${flags}`] };
+  const copy = [words.copyBeforeForcing(nameOf(voter)), ...(known?.walDir ? [] : [words.steps.copyLog])];
+  const usual = known === undefined ? words.steps.addUsualFlags : words.steps.useUsualEnvironment;
+  return [
+    // Under systemd the data directory is a symbolic link, and without -H only the link would be copied.
+    { text: copy.join(" "), commands: copies.map((paths) => `cp -a -H ${paths}`) },
+    {
+      text: `${words.forceNewCluster(nameOf(voter), positionOf(voter, words))} ${usual}`,
+      commands: [`etcd --force-new-cluster ${flags}`],
+    },
+  ];
 }
 
 /** Alarms are part of the data, so a forced start and a restore keep them. */
@@ -124,7 +127,9 @@ function restoreSteps(context: RemedyContext, learner: ReportedMember): readonly
     `--initial-cluster=${variable("INITIAL_CLUSTER")} --initial-cluster-token=${variable("NEW_TOKEN")}`,
   ];
   return [
-    { text: `${words.recoverFromLearner(nameAndUrlOf(learner), positionOf(learner, words))} ${text}`, commands },
+    { text: words.recoverFromLearner(nameAndUrlOf(learner), positionOf(learner, words)), commands: [] },
+    { text, commands },
+    { text: words.steps.clearVoters, commands: [] },
     { text: words.steps.restoreVoters, commands: [restore.join(" ")] },
   ];
 }
@@ -132,12 +137,12 @@ function restoreSteps(context: RemedyContext, learner: ReportedMember): readonly
 function snapshotStep(context: RemedyContext, learner: ReportedMember): Step {
   const { steps } = context.words;
   const { replica, build, lastLeader, appliedIndex, committedIndex } = learner.probe.view ?? {};
-  const [url] = learner.clientUrls;
+  const [url] = urlsOf(context, [learner]);
   // A replica serves only if it has had a leader since its start, and nobody can sign in without a quorum.
   const serves =
     replica !== undefined && replica.shortage === undefined && lastLeader !== "0" && !context.isAuthEnabled;
   if (serves && url !== undefined && appliedIndex === committedIndex) {
-    return { text: steps.saveRunning, commands: [`${etcdctlAt(context, shellWord(url))} snapshot save ${snapshot}`] };
+    return { text: steps.saveRunning, commands: [etcdctlAt(context, shellWord(url), `snapshot save ${snapshot}`)] };
   }
   const { dataDir, walDir } = context.commandLineOf?.(learner) ?? {};
   // Salvage cannot read a directory of Go etcd.
@@ -158,10 +163,12 @@ function restartAdvice(words: DiagnosisWords, down: readonly ReportedMember[], n
 }
 
 /** A running member that gave no view, such as a Go member, may have committed more than the survivor. */
-function comparisonSteps({ state, words, tools }: RemedyContext, survivor: ReportedMember): readonly Step[] {
+function comparisonSteps(context: RemedyContext, survivor: ReportedMember): readonly Step[] {
+  const { state, words, tools } = context;
   const unknown = state.members.filter((member) => member.probe.view === undefined && isUp(state, member));
   if (unknown.length === 0) return [];
-  const commands = [survivor, ...unknown].map(({ clientUrls: [url] }) => {
+  const commands = [survivor, ...unknown].map((member) => {
+    const [url] = urlsOf(context, [member]);
     const metrics = url === undefined ? `"${memberUrl}/metrics"` : shellWord(`${url}/metrics`);
     return `${tools?.curl ?? "curl"} --silent --show-error --max-time 5 --url ${metrics} | grep '^${commitIndexMetric}'`;
   });

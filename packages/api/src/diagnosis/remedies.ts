@@ -9,7 +9,7 @@ import { lacksJoin, leaderCandidate, leaderWithoutJoin } from "./identity.js";
 import { moveLeaderSteps, progressSteps } from "./progress-steps.js";
 import { quorumSteps } from "./recovery.js";
 import { shellWord } from "./shell.js";
-import { checks, curl, etcdctl, etcdctlFor, memberUrl, type RemedyContext, type Step, variable } from "./steps.js";
+import { checks, curl, etcdctl, etcdctlFor, type RemedyContext, type Step, variable } from "./steps.js";
 import { hasAutoMembership, isUp } from "./topology.js";
 import type { DiagnosisWords } from "./words.js";
 
@@ -25,8 +25,10 @@ export function hasRemedy(findings: readonly Finding[], index: number): boolean 
 
 export function remedyFor(finding: Finding, context: RemedyContext): readonly Step[] {
   return stepsFor(finding, context).map(({ text, commands }) => {
-    const needsUrl = commands.some((command) => command.includes(memberUrl));
-    return { text: needsUrl ? withSentence(text, context.words.setMemberUrl) : text, commands };
+    const unexplained = Object.entries(context.words.setVariable).filter(
+      ([name]) => commands.some((command) => command.includes(`\${${name}:?}`)) && !text.includes(name),
+    );
+    return { text: unexplained.reduce((sum, [, sentence]) => withSentence(sum, sentence), text), commands };
   });
 }
 
@@ -69,7 +71,8 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
       return [
         { text: steps.restart, commands: checks(context, [finding.member]) },
         ...learnerMoveSteps(context, [finding.member]),
-        ...replacementSteps(context, steps.replace, finding.member, replaceCommand),
+        // Silence does not show that its data is lost.
+        { text: steps.replace, commands: [] },
       ];
     case "notMember":
       return [
@@ -95,7 +98,7 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
       ];
     case "backupLagging":
     case "backupFailing":
-      return [{ text: steps.beginHistory, commands: [run(`backup ${variable("BACKUP_URL")} --new-history`)] }];
+      return backupSteps(context, finding.member);
     case "backupNotRestored":
       return [obstacleStep(finding.obstacle, words)];
     case "disconnected":
@@ -103,6 +106,18 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
     default:
       return progressSteps(finding, context);
   }
+}
+
+/** An error of the store has a code. The refusal to write beside another cluster's backups has none. */
+function backupSteps(context: RemedyContext, member: ReportedMember): readonly Step[] {
+  const { steps } = context.words;
+  const { errorCode, isFailing, failures = 0 } = member.probe.view?.backup ?? {};
+  if (errorCode !== undefined) return [{ text: steps.repairStore, commands: [] }];
+  const begin = etcdctl(context, `backup ${variable("BACKUP_URL")} --new-history`);
+  return [
+    { text: steps.readBackupLog, commands: [] },
+    ...(isFailing || failures > 0 ? [{ text: steps.beginHistory, commands: [begin] }] : []),
+  ];
 }
 
 function corruptSteps(context: RemedyContext, memberId: string): readonly Step[] {
@@ -181,6 +196,7 @@ function disputeSteps(context: RemedyContext): readonly Step[] {
   return [
     ...(missing.length === 0 ? [] : [{ text: steps.startMissingVoters, commands: checks(context, missing) }]),
     { text: steps.chooseVersion, commands: [etcdctlFor(context, compared, "endpoint hashkv --write-out=table")] },
+    { text: steps.compareKeptVersion, commands: [] },
     { text: steps.keepVoters, commands: [] },
     { text: steps.discardVersion, commands: [moveAside] },
     { text: steps.disarmAfterCopy, commands: [etcdctl(context, "alarm disarm")] },
@@ -190,10 +206,14 @@ function disputeSteps(context: RemedyContext): readonly Step[] {
 function reclaimSteps(context: RemedyContext): readonly Step[] {
   const revision = context.revision > 0 ? String(context.revision) : variable("REVISION");
   const commands = [
-    etcdctl(context, `--command-timeout=10m compaction --physical ${revision}`),
+    etcdctl(context, `--command-timeout=10m compaction --physical --at-least ${revision}`),
     etcdctlFor(context, votersAndReplicas(context.state), "--command-timeout=10m defrag"),
   ];
-  return [{ text: context.words.steps.reclaim, commands }];
+  const { makeRoom, reclaim } = context.words.steps;
+  return [
+    { text: makeRoom, commands: [] },
+    { text: reclaim, commands },
+  ];
 }
 
 /** Other learners refuse most calls. */
@@ -217,20 +237,15 @@ export function admissionSteps(context: RemedyContext): readonly Step[] {
   if (leader === undefined) return [];
   if (next === undefined) return [{ text: words.noLeaderWithJoin(nameOf(leader)), commands: [] }];
   const text = words.moveLeaderToJoin(nameOf(leader), nameOf(next));
-  return [{ text, commands: [etcdctl(context, `move-leader ${formatId(next.id)}`)] }];
+  return [{ text, commands: [etcdctlFor(context, [leader], `move-leader ${formatId(next.id)}`)] }];
 }
 
-function replacementSteps(
-  context: RemedyContext,
-  text: string,
-  member: ReportedMember | undefined,
-  commandsFor: typeof removeAndAdd = removeAndAdd,
-): readonly Step[] {
+function replacementSteps(context: RemedyContext, text: string, member: ReportedMember | undefined): readonly Step[] {
   const { state, words } = context;
-  // A learner that does not respond may be a replica, which does not take --join.
+  // A learner that gives no view may be a replica, which does not take --join.
   const mayBeReplica = member?.isLearner === true && member.probe.view === undefined;
   const isAutomatic = hasAutoMembership(state) && !mayBeReplica && (member === undefined || !lacksJoin(member));
-  const commands = member === undefined ? [] : commandsFor(context, member);
+  const commands = member === undefined ? [] : removeAndAdd(context, member);
   const usual = isAutomatic
     ? [{ text: words.steps.replaceAutomatically, commands: [] }, ...admissionSteps(context)]
     : [{ text: forRole(words, text, member), commands }];

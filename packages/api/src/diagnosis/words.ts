@@ -127,7 +127,16 @@ export const diagnosisWords = {
     "The quorum cannot return without them. If their data directories still exist, for example on a volume that is not mounted, start them on those, which loses nothing. If you are restoring a backup, they log why they wait, such as an old log in --wal-dir or a replica that still runs. Otherwise take the next step. To check them:",
   compareCommits: (members: string, survivor: string): string =>
     `The commit index of ${members} is not known here. Compare it with that of ${survivor} before the next step, and recover from the member with the highest (docs/incidents/quorum.md).`,
-  setMemberUrl: "Set MEMBER_URL to the client URL of each such member in turn, for example http://10.0.0.2:2379.",
+  /** For a command with a variable that its step does not explain. */
+  setVariable: {
+    MEMBER_URL: "Set MEMBER_URL to the client URL of each such member in turn, for example http://10.0.0.2:2379.",
+    ENDPOINTS: "Set ENDPOINTS to the client URLs of the members that the command is for.",
+    PEER_URL: "Set PEER_URL to the peer URL of the other member.",
+    PEER_URLS: "Set PEER_URLS to the member's peer URLs.",
+    NAME: "Set NAME to the member's name.",
+    DATA_DIR: "Set DATA_DIR to the member's data directory.",
+    REVISION: 'Set REVISION to the current revision, which "etcdctl endpoint status --write-out=json" shows.',
+  },
   logPosition: (index: number, revision: number | undefined): string =>
     `index ${index}${revision ? ` (revision ${revision})` : ""}`,
   candidate: (member: string, position: string): string => `${member} at ${position}`,
@@ -137,14 +146,16 @@ export const diagnosisWords = {
     `No member is chosen for a recovery, because a restore may have replaced the history of some, and the indexes of two histories cannot be compared. The candidates are: ${candidates}. Leave out those whose data are from before the last restore, and recover from the highest index among the rest (docs/incidents/quorum.md). Keep the files of all until that has succeeded.`,
   startLearners: (members: string): string =>
     `These learners or replicas do not respond, and may have later writes: ${members}. If their data still exist, start them and check the cluster again before you go on.`,
+  copyBeforeForcing: (member: string): string =>
+    `Only if the unreachable members are lost for good, and not just cut off from here: stop all members. Then copy the files of ${member} on its host.`,
   forceNewCluster: (member: string, position: string): string =>
-    `Only if the unreachable members are lost for good, and not just cut off from here: stop all members and start a new cluster from ${member}, which has the highest known commit index. This loses every write after ${position}, even if it was acknowledged, and later writes reuse those revisions, so restart clients that watch.`,
+    `Only in that case: start a new cluster from ${member}, which has the highest known commit index. This loses every write after ${position}, even if it was acknowledged.`,
   recoverFromLearner: (member: string, position: string): string =>
     `Only if the unreachable members are lost for good, and not just cut off from here: restore a new cluster from a snapshot of ${member}, which has the highest known commit index but does not vote. This loses every write after ${position}. Do not use it if the voters were restored after it was added.`,
   keepFiles: (members: string): string =>
     `Keep the data directories and logs of ${members} until the new cluster serves and you have checked its data.`,
   rejoinVoters: ({ isAutomatic }: { readonly isAutomatic: boolean }): string =>
-    `Once the new cluster works, restart its member without --force-new-cluster, and ${isAutomatic ? "start" : "add"} the other members with empty data directories.`,
+    `Once the new cluster works, restart its member without --force-new-cluster, and ${isAutomatic ? "start" : "add"} the other members with empty data directories. Later writes reuse the revisions of lost ones, so restart clients that watch.`,
   keepVote: (member: string, missing: string): string =>
     `Do not stop ${member} yet: the quorum needs its vote. First bring back ${missing}. To check:`,
   checkLink: (member: string): string =>
@@ -157,19 +168,22 @@ export const diagnosisWords = {
     `The leader ${leader} runs without --join, so it adds no member, and no other voter with it can take over. Restart the voters one by one as etcd-ts with --join.`,
   steps: {
     recover:
-      "Only if the unreachable members are lost for good, and not just cut off from here: recover the cluster from the survivors. This loses every write that had not reached them, even if it was acknowledged. The first command prints the plan and changes nothing, and the second carries it out.",
-    useUsualEnvironment: "Run the commands on its host, in its usual directory and environment.",
-    addUsualFlags:
-      "Run the commands on its host, with DATA_DIR set and its usual flags added. If its settings are variables, add ETCD_FORCE_NEW_CLUSTER=true to them instead.",
+      "Only if the unreachable members are lost for good, and not just cut off from here: print the plan of a recovery, which changes nothing. With --apply, the command carries it out, and loses every write that had not reached the survivors (docs/incidents/quorum.md).",
+    useUsualEnvironment: "Run this on its host, in its usual directory and environment.",
+    addUsualFlags: "Add its usual flags, or add ETCD_FORCE_NEW_CLUSTER=true to its variables.",
     copyLog: "If it has a --wal-dir, copy that directory too, and keep the setting.",
     saveRunning:
       "Keep it running, and save the snapshot. If that needs a password, read its data directory instead (docs/incidents/quorum.md).",
     saveStopped: "Stop it, and make the snapshot from its data directory, on its host.",
     addLogFlag: "If it has a --wal-dir, add that flag.",
+    repairStore:
+      "Check that the member reaches its bucket or directory, that its credentials are valid, and that there is space. Its log has the whole error. The backup goes on by itself once the store works (docs/incidents/backups.md).",
+    readBackupLog: "Look for the reason in its log, and look that up in docs/incidents/backups.md.",
     beginHistory:
       'Only if it logs "has backups of cluster" after you have restored a snapshot: set BACKUP_URL to its --backup-url or --backup-dir, and begin a new history. Add --recipient if the backups are encrypted. Check again after its next backup.',
+    clearVoters: "Stop all members. On each voter of the new cluster, move aside any old data directory and --wal-dir.",
     restoreVoters:
-      "Stop all members. On each voter of the new cluster, move any old data directory aside, set the variables and restore that file. If the voter has a --wal-dir, move that aside too, and add the flag. INITIAL_CLUSTER lists these voters as NAME=PEER_URL, and NEW_TOKEN is one new word for all of them. Then start them with their usual flags.",
+      "Restore that file on each, with its NAME, DATA_DIR, PEER_URLS and any --wal-dir. INITIAL_CLUSTER lists these voters as NAME=PEER_URL, and NEW_TOKEN is one new word for all of them. Then start them with their usual flags.",
     rejoinLearners:
       'Add each replica again with "etcdctl member add --learner", and start it with an empty data directory and --replica.',
     moveFilesAside: "Before a member joins again, move aside its old data directory and any --wal-dir.",
@@ -191,8 +205,9 @@ export const diagnosisWords = {
     replaceByHand: `Or replace it by hand: stop it and run this command. While that waits, start the member with an empty data directory and the settings that it prints, in place of the --join flags. ${moveLog}`,
     checkPeers:
       "If it lasts, check the connections in the table of members, and each member's log for slow disks. To see every member's state:",
-    reclaim:
-      'Delete keys that you do not need, or raise --quota-backend-bytes on all voters and replicas (the memory limit, if the member logs "memory quota exceeded"). If you delete keys, repeat this check, because the revision below must include the deletion. Then discard all history and reclaim the space:',
+    makeRoom:
+      'Delete keys that you do not need, or raise --quota-backend-bytes on all voters and replicas (the memory limit, if the member logs "memory quota exceeded"). If you delete keys, repeat this check, because the revision in the next step must include the deletion.',
+    reclaim: "Discard all history, and reclaim the space:",
     disarm: "Disarm the alarm:",
     repairCopying: "It is repairing itself with a copy from another member, and will serve again. Check its disk.",
     repairWaiting:
@@ -217,7 +232,9 @@ export const diagnosisWords = {
     startMissingVoters:
       "Start the members that are down, with their data. If that gives a version a majority, the others repair themselves. This finding can outlast a repair until every member has responded or is removed. To check them:",
     chooseVersion:
-      "If no version has a majority, compare the hashes, and then the keys, and decide which version is right. If all members respond with equal hashes, a snapshot has replaced the other version, which is in member/lmdb-N.kept of the member that reports it. Compare its keys (docs/incidents/damaged-data.md), disarm the alarm, write the wrong keys again, remove that directory, and restart that member.",
+      "If no version has a majority, compare the hashes, and then the keys, and decide which version is right.",
+    compareKeptVersion:
+      "If all members respond with equal hashes, a snapshot has replaced the other version, which is in member/lmdb-N.kept of the member that reports it. Compare its keys (docs/incidents/damaged-data.md), disarm the alarm, write the wrong keys again, remove that directory, and restart that member.",
     compareBeforeRecovery:
       "The members' data differ. A recovery keeps only one member's version, which may be the wrong one. If the voters are lost for good, compare the versions before you go on (docs/incidents/damaged-data.md#the-data-differ-and-the-quorum-is-lost).",
     keepVoters:
@@ -228,7 +245,8 @@ export const diagnosisWords = {
     replaceCorrupt: `If the alarm stays, replace the member whose hash differs, and start it with an empty data directory. ${moveLog}`,
     restart:
       "Check its process and network. If it is restarted with its data directory, it catches up by itself. To check it:",
-    replace: `Only if its data is lost: run this command. While it waits, start the member with an empty data directory and the settings that it prints. ${moveLog}`,
+    replace:
+      "If its log says that its data is lost or damaged, docs/operations/replace.md says how it joins again with an empty data directory.",
     replaceAutomatically: `Only if its data is lost or stays damaged: stop it, move its data directory aside and start it again with --join. It rejoins by itself under a new ID. ${moveLog}`,
     rejoins:
       "It rejoins by itself under a new ID, and needs no restart, provided that it has the same --join and --initial-cluster-token as the others. If it goes on waiting, its log says what for.",

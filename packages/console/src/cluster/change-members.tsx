@@ -146,10 +146,15 @@ export function startCommand(
     const called = urls.includes(peerUrl) ? name : member.name;
     return called ? urls.map((url) => `${called}=${url}`) : [];
   });
+  // etcd listens only at an IP address or at localhost.
+  const listenUrl = peerUrl.replace(
+    /^(https?:\/\/)(?!\[|(?:localhost|[\d.]+)(?:[:/]|$))[^:/]+/,
+    (_, scheme) => `${scheme}0.0.0.0`,
+  );
   return [
     `etcd --name ${shellWord(name)}`,
     `--initial-advertise-peer-urls ${shellWord(peerUrl)}`,
-    `--listen-peer-urls ${shellWord(peerUrl)}`,
+    `--listen-peer-urls ${shellWord(listenUrl)}`,
     "--initial-cluster-state existing",
     `--initial-cluster ${shellWord(cluster.join(","))}`,
   ].join(" \\\n  ");

@@ -20,6 +20,7 @@ import { CopyButton } from "../parts/copy-button.js";
 import type { Words } from "../words.js";
 import type { HealthState } from "./health.js";
 import { Disarm, useMayAdminister } from "./maintenance.js";
+import { shellTools } from "./shell-tools.js";
 
 export interface Condition {
   readonly kind: keyof Words["conditions"];
@@ -79,8 +80,10 @@ function Findings({
   const words = useWords();
   const { api, session } = useConsole();
   const isAuthEnabled = useCell(session.access).kind !== "open";
-  const context = { state, words, isAuthEnabled, revision: useCell(api.position)?.revision ?? 0 };
-  const usesTls = state.members.some(({ clientUrls }) => clientUrls.some((url) => url.startsWith("https:")));
+  const urls = state.members.flatMap(({ clientUrls }) => clientUrls);
+  const mayUseTls = urls.length === 0 || urls.some((url) => url.startsWith("https:"));
+  const tools = shellTools({ isAuthEnabled, mayUseTls });
+  const context = { state, words, isAuthEnabled, tools, revision: useCell(api.position)?.revision ?? 0 };
   const remedies = findings.map((finding, index) => (hasRemedy(findings, index) ? remedyFor(finding, context) : []));
   const hasCommands = remedies.flat().some(({ commands }) => commands.length > 0);
   return (
@@ -88,14 +91,23 @@ function Findings({
       <ul>
         {findings.map((finding, index) => (
           <li key={`${finding.kind}-${index}`}>
-            <p>{sentence(finding, state, words)}</p>
+            <p>
+              {sentence(finding, state, words)}
+              {backupErrorOf(finding)}
+            </p>
             <Steps steps={remedies[index] ?? []} />
           </li>
         ))}
       </ul>
-      {usesTls && hasCommands && <p class="hint">{words.addCertificates}</p>}
+      {mayUseTls && hasCommands && <p class="hint">{words.addCertificates}</p>}
     </>
   );
+}
+
+function backupErrorOf(finding: Finding): string {
+  const isOfBackup = finding.kind === "backupLagging" || finding.kind === "backupFailing";
+  const code = isOfBackup ? finding.member.probe.view?.backup?.errorCode : undefined;
+  return code === undefined ? "" : ` (${code})`;
 }
 
 function Steps({ steps }: { readonly steps: readonly Step[] }): JSX.Element | null {

@@ -1,13 +1,21 @@
+import { shellWord } from "@etcd-ts/api/internal";
 import type { JSX } from "preact";
-import { useWords } from "../context.js";
+import { useCell } from "../basics/cell.js";
+import { shellTools } from "../cluster/shell-tools.js";
+import { useConsole, useWords } from "../context.js";
 import { CopyButton } from "../parts/copy-button.js";
 import { addressOf } from "../place.js";
 
 /** What to do with a cluster in which nothing is yet. */
 export function EmptyCluster({ onImport }: { readonly onImport: () => void }): JSX.Element {
   const words = useWords();
-  const { origin } = location;
-  const command = `etcdctl --endpoints=${origin} put greeting hello`;
+  const { session } = useConsole();
+  const { cluster } = useCell(session.health.state);
+  const isAuthEnabled = useCell(session.access).kind !== "open";
+  // The port of `etcd console` takes no gRPC call.
+  const member = cluster?.isProxied ? cluster.members.find(({ id }) => id === cluster.servedBy) : undefined;
+  const endpoint = shellWord(member?.clientUrls[0] ?? location.origin);
+  const command = `${shellTools({ isAuthEnabled, mayUseTls: false }).etcdctl(endpoint)} put greeting hello`;
   return (
     <article class="empty">
       <h1>{words.nothingYet}</h1>

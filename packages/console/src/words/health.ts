@@ -324,10 +324,15 @@ export const healthWords = {
     (members, survivor) =>
       `此处无法得知 ${members} 的提交索引。执行下一步之前，请将其与 ${survivor} 的比较，并从索引最高的成员恢复（docs/incidents/quorum.md）。`,
   ),
-  setMemberUrl: both(
-    english.setMemberUrl,
-    "请依次将 MEMBER_URL 设为每个相关成员的客户端 URL，例如 http://10.0.0.2:2379。",
-  ),
+  setVariable: both(english.setVariable, {
+    MEMBER_URL: "请依次将 MEMBER_URL 设为每个相关成员的客户端 URL，例如 http://10.0.0.2:2379。",
+    ENDPOINTS: "请将 ENDPOINTS 设为该命令所针对成员的客户端 URL。",
+    PEER_URL: "请将 PEER_URL 设为另一个成员的 peer URL。",
+    PEER_URLS: "请将 PEER_URLS 设为该成员的 peer URL。",
+    NAME: "请将 NAME 设为该成员的名称。",
+    DATA_DIR: "请将 DATA_DIR 设为该成员的数据目录。",
+    REVISION: '请将 REVISION 设为当前 revision，可用 "etcdctl endpoint status --write-out=json" 查看。',
+  }),
   foundNotMember: both(
     english.foundNotMember,
     (member) =>
@@ -353,10 +358,15 @@ export const healthWords = {
     (members) =>
       `以下 learner 或副本没有响应，但可能有更新的写入：${members}。如果其数据仍在，请先启动它们并重新检查集群，然后再继续。`,
   ),
+  copyBeforeForcing: both(
+    english.copyBeforeForcing,
+    (member) =>
+      `仅当无法连接的成员已永久丢失（而不只是与这里断开）时：停止所有成员，然后在 ${member} 的主机上复制它的文件。`,
+  ),
   forceNewCluster: both(
     english.forceNewCluster,
     (member, position) =>
-      `仅当无法连接的成员已永久丢失（而不只是与这里断开）时：停止所有成员，以已知提交索引最高的 ${member} 建立新集群。${position}之后的写入即使已确认也会丢失，之后的写入会重用这些 revision，因此请重启使用 watch 的客户端。`,
+      `仅在这种情况下：以已知提交索引最高的 ${member} 建立新集群。${position}之后的写入即使已确认也会丢失。`,
   ),
   recoverFromLearner: both(
     english.recoverFromLearner,
@@ -370,7 +380,7 @@ export const healthWords = {
   rejoinVoters: both(
     english.rejoinVoters,
     ({ isAutomatic }) =>
-      `新集群正常后，去掉 --force-new-cluster 重启其成员，再以空数据目录${isAutomatic ? "启动" : "添加"}其他成员。`,
+      `新集群正常后，去掉 --force-new-cluster 重启其成员，再以空数据目录${isAutomatic ? "启动" : "添加"}其他成员。之后的写入会重用已丢失写入的 revision，因此请重启使用 watch 的客户端。`,
   ),
   checkLink: both(
     english.checkLink,
@@ -396,18 +406,21 @@ export const healthWords = {
   ),
   steps: both(english.steps, {
     recover:
-      "仅当无法连接的成员已永久丢失（而不只是与这里断开）时：从幸存成员恢复集群。尚未到达它们的写入即使已确认也会丢失。第一条命令只显示计划，不做任何更改；第二条命令执行该计划。",
+      "仅当无法连接的成员已永久丢失（而不只是与这里断开）时：显示恢复计划，这不会做任何更改。加上 --apply 后，该命令会执行计划，尚未到达幸存成员的写入都会丢失（docs/incidents/quorum.md）。",
     useUsualEnvironment: "请在其主机上，以平时的工作目录和环境执行命令。",
-    addUsualFlags:
-      "请在其主机上设置 DATA_DIR，并加上平时使用的参数执行命令。如果它通过环境变量配置，请改为添加 ETCD_FORCE_NEW_CLUSTER=true。",
+    addUsualFlags: "请加上它平时使用的参数，或在其环境变量中添加 ETCD_FORCE_NEW_CLUSTER=true。",
     copyLog: "如果它有 --wal-dir，请一并复制该目录，并保留该设置。",
     saveRunning: "请保持它运行，并保存快照。如果需要密码，请改为读取其数据目录（docs/incidents/quorum.md）。",
     saveStopped: "请停止它，并在其主机上从数据目录生成快照。",
     addLogFlag: "如果它有 --wal-dir，请加上该参数。",
+    repairStore:
+      "请检查该成员能否访问其存储桶或目录、凭据是否有效，以及是否还有空间。完整的错误见其日志。存储恢复正常后，备份会自行继续（docs/incidents/backups.md）。",
+    readBackupLog: "请在其日志中查找原因，并对照 docs/incidents/backups.md 处理。",
     beginHistory:
       '仅当恢复快照后其日志出现 "has backups of cluster" 时：将 BACKUP_URL 设为其 --backup-url 或 --backup-dir，并开始新的历史。如果备份已加密，请加上 --recipient。在其下一次备份后再次检查。',
+    clearVoters: "停止所有成员。在新集群的每个投票成员上移走旧的数据目录和 --wal-dir。",
     restoreVoters:
-      "停止所有成员。在新集群的每个投票成员上移走旧数据目录，设置变量并恢复该文件。如果该成员有 --wal-dir，请一并移走，并加上该参数。INITIAL_CLUSTER 以 NAME=PEER_URL 的形式列出这些成员，NEW_TOKEN 是它们共用的一个新词。然后以平时的参数启动它们。",
+      "在每个投票成员上，用它的 NAME、DATA_DIR、PEER_URLS 以及 --wal-dir（如有）恢复该文件。INITIAL_CLUSTER 以 NAME=PEER_URL 的形式列出这些成员，NEW_TOKEN 是它们共用的一个新词。然后以平时的参数启动它们。",
     rejoinLearners: '用 "etcdctl member add --learner" 重新添加每个副本，并以空数据目录和 --replica 启动它。',
     moveFilesAside: "成员重新加入之前，请移走其旧数据目录和 --wal-dir（如有）。",
     addFormerLearner: `请停止它并移走其数据目录。${moveLog}在确认本集群拥有所需的全部写入之前，请保留这些文件。然后重新添加它，并用命令输出的设置启动。`,
@@ -427,8 +440,9 @@ export const healthWords = {
       "新集群会保留旧集群的警报（包括已移除成员的警报），解除之前拒绝写入。待其开始服务且警报的原因消除后，请解除警报。如果是 NOSPACE，请再次运行 doctor 查看如何释放空间。",
     replaceByHand: `或者手动替换：停止该成员并执行以下命令，在命令等待期间以空数据目录启动该成员，并用命令输出的设置代替 --join 相关参数。${moveLog}`,
     checkPeers: "如果持续如此，请检查成员表中的连接情况，并查看各成员日志中是否有磁盘过慢的记录。查看各成员状态：",
-    reclaim:
-      "删除不需要的键，或在所有投票成员和副本上调大 --quota-backend-bytes（若成员日志中有 “memory quota exceeded”，则调大内存上限）。如果删除了键，请重新检查，因为下面的修订版本必须包含该删除。然后清除全部历史并回收空间：",
+    makeRoom:
+      "删除不需要的键，或在所有投票成员和副本上调大 --quota-backend-bytes（若成员日志中有 “memory quota exceeded”，则调大内存上限）。如果删除了键，请重新检查，因为下一步的修订版本必须包含该删除。",
+    reclaim: "清除全部历史并回收空间：",
     disarm: "解除警报：",
     repairCopying: "它正在用其他成员的副本自行修复，完成后会恢复服务。请检查它的磁盘。",
     repairWaiting: "一旦有健康成员发来副本，它就会自行修复。仅当其日志表明没有成员能提供副本时，才继续下一步。",
@@ -450,8 +464,9 @@ export const healthWords = {
     compareHashes: "比较各成员的哈希：",
     startMissingVoters:
       "请保留数据，启动已停止的成员。如果某个版本因此获得多数，其余成员会自行修复。修复之后，此问题可能仍会显示，直到所有成员都已响应或被移除。检查命令：",
-    chooseVersion:
-      "如果没有任何版本获得多数，请先比较哈希，再比较键，并判定哪个版本正确。如果所有成员都有响应且哈希相同，说明另一个版本已被快照替换，保存在报告此问题的成员的 member/lmdb-N.kept 中。请比较其中的键（参见 docs/incidents/damaged-data.md），解除警报，重新写入错误的键，删除该目录，然后重启该成员。",
+    chooseVersion: "如果没有任何版本获得多数，请先比较哈希，再比较键，并判定哪个版本正确。",
+    compareKeptVersion:
+      "如果所有成员都有响应且哈希相同，说明另一个版本已被快照替换，保存在报告此问题的成员的 member/lmdb-N.kept 中。请比较其中的键（参见 docs/incidents/damaged-data.md），解除警报，重新写入错误的键，删除该目录，然后重启该成员。",
     compareBeforeRecovery:
       "各成员的数据不一致。恢复只会保留一个成员的版本，而它可能是错误的。如果投票成员已永久丢失，请先比较各个版本再继续（参见 docs/incidents/damaged-data.md#the-data-differ-and-the-quorum-is-lost）。",
     keepVoters:
@@ -461,7 +476,7 @@ export const healthWords = {
       "如果哈希不同，请停止所有持有错误版本的成员。在每个成员上设置 DATA_DIR，移走数据库，但保留日志。全部完成后再启动它们：它们会复制正确的版本。",
     replaceCorrupt: `如果警报持续，请替换哈希不同的成员，并以空数据目录启动它。${moveLog}`,
     restart: "请检查它的进程和网络。保留数据目录重启后，它会自行追上。检查命令：",
-    replace: `仅当其数据已丢失时：执行以下命令，并在它等待期间以空数据目录和它输出的设置启动该成员。${moveLog}`,
+    replace: "如果其日志表明数据已丢失或损坏，请按 docs/operations/replace.md 让它以空数据目录重新加入。",
     replaceAutomatically: `仅当其数据已丢失或持续损坏时：停止该成员，移走其数据目录后带 --join 重新启动。它会以新的 ID 自动重新加入。${moveLog}`,
     rejoins:
       "只要它的 --join 和 --initial-cluster-token 与其他成员相同，它就会以新的 ID 自动重新加入，无需重启。如果一直在等待，其日志会说明原因。",
@@ -486,8 +501,8 @@ export const healthWords = {
     startOrRemove: "请用 --initial-cluster-state=existing 启动它，或将其移除：",
   }),
   addCertificates: both(
-    "Add --cacert, --cert and --key to the commands as your cluster requires.",
-    "请按集群的要求为命令加上 --cacert、--cert 和 --key。",
+    "With TLS, export ETCDCTL_CACERT before you run the commands, and ETCDCTL_CERT and ETCDCTL_KEY if the cluster asks for a client certificate.",
+    "使用 TLS 时，请先导出 ETCDCTL_CACERT 再执行命令；如果集群要求客户端证书，还需导出 ETCDCTL_CERT 和 ETCDCTL_KEY。",
   ),
 
   roles: both(

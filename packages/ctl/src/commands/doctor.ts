@@ -31,7 +31,7 @@ The exit code is 0 for a healthy cluster, 1 for warnings, and 2 for a critical p
       import("../doctor/output.js"),
     ]);
     const diagnosis = await diagnose(context, { ...connected, timed: { timeoutMs: Math.ceil(timed.timeoutMs) } });
-    const text = (): string => diagnosisText(diagnosis);
+    const text = (): string => diagnosisText(diagnosis, context.io.outputColumns);
     printer.print({ simple: text, table: text, json: () => diagnosisJson(diagnosis) });
     if (diagnosis.status !== "healthy") throw new ExitError(exitCodes[diagnosis.status], "");
   },

@@ -75,8 +75,25 @@ test("a backup history that is still waiting after the survey is critical", () =
   expect(resultsFor([leader])).toMatch(/"critical"[^}]*35b8f4e8[^}]*Wait\./);
 });
 
-test("when no member responds, doctor names the restore of a lost cluster", () => {
-  expect(resultsFor([], [{ endpoint: "a", error: "connection refused" }])).toMatch(/lost its data.*--restore-from/);
+test.each(["connection refused", "no response within 5s", "getaddrinfo ENOTFOUND a"])(
+  "when no member responds (%s), doctor names the page, and prints no step that discards data",
+  (error) => {
+    const results = resultsFor([], [{ endpoint: "a", error }]);
+    expect(results).toContain("docs/incidents/quorum.md#no-member-responds");
+    expect(results).not.toMatch(/--restore-from|etcdutl|aside/);
+  },
+);
+
+test("endpoints that close new connections point to the limit", () => {
+  const closing = { endpoint: "a", error: "it closes", closesConnections: true };
+  const all = resultsFor([], [closing, closing]);
+  expect(all).toMatch(/"critical".*Every endpoint closes new connections.*--max-client-connections/);
+  expect(all).not.toMatch(/restore|salvage|TLS/);
+  expect(resultsFor([running("1", "1", [], 1)], [closing])).toMatch(/"endpoints","severity":"warning".*--max-client-/);
+});
+
+test("a port that asks for credentials is not said to need TLS", () => {
+  expect(resultsFor([], [{ endpoint: "a", error: "Parse Error", wantsCredentials: true }])).toContain("--user=root");
 });
 
 test.each([
@@ -102,7 +119,7 @@ test.each([
   ["tlsv1 alert no application protocol", false],
 ])("when every endpoint fails with %j, the advice is only about certificates: %s", (error, isOnly) => {
   const results = resultsFor([], [{ endpoint: "a", error }]);
-  expect([results.includes("--cacert"), results.includes("--restore-from")]).toEqual([isOnly, !isOnly]);
+  expect([results.includes("--cacert"), results.includes("quorum.md")]).toEqual([isOnly, !isOnly]);
 });
 
 test.each(["socket hang up", "read ECONNRESET", "Parse Error: Expected HTTP/", "HTTP status 400"])(
@@ -137,5 +154,6 @@ test.each(["continuous", "scheduled"])("a failing %s backup has the step that fo
 test.each(["continuous", "scheduled"])("a failing %s backup is reported with its cause", (kind) => {
   const probe = running("1", "1", [], 1);
   probe.view.backup = { kind, isFailing: true, lagSeconds: 2, errorCode: "NoSuchBucket" };
-  expect(resultsFor([probe])).toContain("The error was: NoSuchBucket.");
+  expect(resultsFor([probe])).toMatch(/The error was: NoSuchBucket\..*reaches its bucket/);
+  expect(resultsFor([probe])).not.toContain("--new-history");
 });

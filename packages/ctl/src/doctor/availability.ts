@@ -20,12 +20,11 @@ import {
   type Step,
   sentence,
   viewsIn,
-  waitsToJoin,
 } from "@etcd-ts/api/internal";
-import { hasTimedOut, isCertificateRefused, mayNeedTls } from "./endpoint-probe.js";
+import { askMembers, closedConnectionsCause, closedConnectionsSteps, noMember } from "./no-member.js";
 import { type CheckResult, result } from "./result.js";
-import { checkAllDamaged, salvageSteps } from "./salvage.js";
-import type { Survey } from "./survey.js";
+import { checkAllDamaged } from "./salvage.js";
+import { isSameAddress, type Survey } from "./survey.js";
 
 const checkNames: Partial<Record<Finding["kind"], string>> = {
   twoClusters: "identity",
@@ -59,8 +58,9 @@ const checkNames: Partial<Record<Finding["kind"], string>> = {
 
 export function checkAvailability(survey: Survey, shared: RemedyContext): readonly CheckResult[] {
   const { state } = survey;
-  if (viewsIn(state).length === 0) return [noMember(survey, shared)];
-  const allDamaged = checkAllDamaged(survey, shared);
+  if (viewsIn(state).length === 0) return [noMember(survey)];
+  // Through a proxy, too little is known for a remedy, and no command reaches a chosen member.
+  const allDamaged = state.isProxied ? undefined : checkAllDamaged(survey, shared);
   const words = {
     ...diagnosisWords,
     ...(allDamaged === undefined ? {} : { foundNoLeader: "No member leads, so writes fail." }),
@@ -70,7 +70,8 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
   const results = findings.map((finding, index) => {
     const error = errorOf(finding);
     // The other remedies need a member with intact data.
-    const steps = allDamaged === undefined && hasRemedy(findings, index) ? remedyFor(finding, context) : [];
+    const remedy = allDamaged === undefined && hasRemedy(findings, index) ? remedyFor(finding, context) : [];
+    const steps = state.isProxied && remedy.length > 0 ? [{ text: askMembers, commands: [] }] : remedy;
     if (finding.kind === "waiting") {
       return result("members", "warning", `${nameOf(finding.member)} does not take part: ${error}.`, ...steps);
     }
@@ -109,79 +110,40 @@ function isCritical(finding: Finding, { state }: Survey): boolean {
   return (isSevere(kind) && kind !== "isolated") || kind === "backupLagging" || kind === "backupMissing";
 }
 
-function noMember(survey: Survey, context: RemedyContext): CheckResult {
-  const { given, state } = survey;
-  const running = state.members.filter(({ probe }) => probe.kind === "responded").map(nameOf);
-  if (running.length > 0) {
-    const message = `Of ${state.members.length} members, these respond at their peer ports: ${running.join(", ")}. Go etcd does not give its state there.`;
-    return result("quorum", "critical", message, { text: "Start the others, or give client URLs.", commands: [] });
-  }
-  const shared = "several members share this address, so give their own client URLs";
-  const errors = given.map(
-    ({ endpoint, error, isShared }) => `${endpoint}: ${error ?? (isShared ? shared : "it is not a member")}`,
-  );
-  if (given.some(({ code }) => code === "identity-in-doubt")) {
-    return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`);
-  }
-  if (given.some(waitsToJoin)) {
-    const steps = waitingAdvice(survey).map((text) => ({ text, commands: [] }));
-    return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, ...steps);
-  }
-  if (given.some(({ deniesRecovery }) => deniesRecovery)) {
-    const text =
-      "A member is running, but this port gives its state only to a user with the root role. Run doctor again with --user=root, or with the member's --listen-client-http-urls as --endpoints.";
-    return result("quorum", "critical", `No member gives its state. ${errors.join("; ")}.`, { text, commands: [] });
-  }
-  if (given.some(isCertificateRefused)) {
-    const text =
-      "An endpoint accepts connections, but the TLS handshake fails, which usually means that a certificate is refused. Check --cacert, --cert and --key, the names in --endpoints, and whether a certificate has expired (docs/incidents/connections.md).";
-    return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, { text, commands: [] });
-  }
-  if (given.some(mayNeedTls)) {
-    const text =
-      "An endpoint accepts connections, but refuses the request, so the port may need TLS. Give https:// URLs as --endpoints and the authority as --cacert, and add --cert and --key if the port asks for a client certificate (docs/incidents/connections.md). If that does not help, read the member's log.";
-    return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, { text, commands: [] });
-  }
-  const text =
-    "Check that the members are running, and check --endpoints and the certificates. A member that has had no quorum " +
-    "since its start accepts connections but does not respond: give its peer URL as --endpoints, with a peer certificate if it needs one.";
-  const salvage = salvageSteps(survey, context, "Only if every member logs that its database is damaged: ");
-  const restore =
-    "Only if every member has lost its data: move aside what is left of their data directories and of any --wal-dir, and start them all with --restore-from and the location of your backups (docs/operations/restore.md).";
-  const retry =
-    "First run doctor again with a longer --command-timeout (the default is 5s). " +
-    "A healthy cluster can be too slow to respond in time when it, or this host, is short of CPU.";
-  const texts = [...(given.some(hasTimedOut) ? [retry] : []), text, restore];
-  const steps = [...texts.map((each) => ({ text: each, commands: [] })), ...salvage];
-  return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, ...steps);
-}
-
-function waitingAdvice({ given }: Survey): readonly string[] {
-  const withLog = given.filter(({ code }) => code === "old-log").map(({ endpoint }) => endpoint);
-  if (withLog.length > 0) {
-    return [
-      `To restore the backup, stop the members at ${withLog.join(", ")}, move the files in their --wal-dir aside, and start them again. Keep those files, because they may have later writes. Stop any replicas too.`,
-      "If you want no restore, start the members that still have their data, or start these without --restore-from.",
-    ];
-  }
-  return [
-    "Start all founders, with the same --join and join token. If the cluster existed before, start its members that have data.",
-    "If other members are serving, run doctor with their client URLs to see why this one is not added.",
-  ];
-}
-
-function checkEndpoints({ given, state, probes }: Survey): readonly CheckResult[] {
-  const results = given.flatMap(({ endpoint, view, error, clusterId = state.clusterId }) => {
-    if (formerLearners(state).some(({ id }) => id === view?.id)) return [];
-    if (view !== undefined && (clusterId !== state.clusterId || !probes.has(view.id))) {
-      const message = `${endpoint} is member ${formatId(view.id)}, which does not belong to this cluster. Clients that use both see different data.`;
+function checkEndpoints({ given, state }: Survey): readonly CheckResult[] {
+  const results = given.flatMap((probe) => {
+    const { endpoint, error, behindProxy = [probe] } = probe;
+    const stranger = behindProxy.find(
+      ({ view, clusterId = state.clusterId }) =>
+        view !== undefined && (clusterId !== state.clusterId || !state.members.some(({ id }) => id === view.id)),
+    )?.view;
+    if (stranger !== undefined) {
+      if (formerLearners(state).some(({ id }) => id === stranger.id)) return [];
+      const message = `${endpoint} ${probe.isProxy ? "leads to" : "is"} member ${formatId(stranger.id)}, which does not belong to this cluster. Clients that use both see different data.`;
       return [result("endpoints", "critical", message)];
     }
-    const isReported = state.members.some(({ probe, clientUrls }) => probe.error && clientUrls.includes(endpoint));
+    if (probe.closesConnections) {
+      const message = `${endpoint} closes new connections at once. ${closedConnectionsCause}`;
+      return [result("endpoints", "warning", message, ...closedConnectionsSteps)];
+    }
+    if (probe.isProxy && probe.wantsCredentials) {
+      return [result("endpoints", "unknown", `${endpoint} is a gRPC proxy. To see where it leads, add --user.`)];
+    }
+    const isReported = state.members.some(
+      ({ probe, clientUrls }) => probe.error && clientUrls.some((url) => isSameAddress(url, endpoint)),
+    );
     return error === undefined || isReported
       ? []
       : [result("endpoints", "warning", `${endpoint} does not respond: ${error}.`)];
   });
+  if (state.isProxied) {
+    const hasMetrics = given.some(({ behindProxy = [] }) => behindProxy.some(({ metrics }) => metrics));
+    const gap = hasMetrics
+      ? "learners are counted as voters"
+      : "those that are down are missing, since it gives no metrics";
+    const message = `A gRPC proxy hides the member list, so members are shown by ID, and ${gap}. For a full check, give a member's own client URL too.`;
+    return [...results, result("endpoints", "unknown", message)];
+  }
   if (given.some(({ members }) => members !== undefined) || state.members.every(({ name }) => name !== ""))
     return results;
   const why = "With authentication on, it needs a client certificate, or --user and a quorum";

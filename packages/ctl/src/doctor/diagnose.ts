@@ -4,6 +4,7 @@ import { diagnosisWords, type RemedyContext, shellWord, viewsIn } from "@etcd-ts
 import type { Connected, Context } from "../context.js";
 import { checkAvailability } from "./availability.js";
 import { readCertificates } from "./certificates.js";
+import { checkClientUrls, followClientUrls, workingUrlOf } from "./client-urls.js";
 import { checkCertificates, checkMetrics, checkVersions, type Measured } from "./condition.js";
 import { commandLineIn } from "./endpoint-probe.js";
 import { checkIdentity } from "./identity.js";
@@ -20,7 +21,10 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
   const certificates = await readCertificates(surveyed, connected);
   // The metrics are those of the survey, so ages are counted from here.
   const nowMs = Date.now();
-  const survey = await watchCluster(surveyed, connected);
+  const [survey, destinations] = await Promise.all([
+    watchCluster(surveyed, connected),
+    followClientUrls(surveyed, connected),
+  ]);
   const { state, probes } = survey;
   const measured = state.members.flatMap((member): Measured[] => {
     const probe = probes.get(member.id);
@@ -34,6 +38,7 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
       ...measured.map(({ metrics }) => gauge(metrics, "etcd_debugging_mvcc_current_revision") ?? 0),
     ),
     tools: toolsOf(invocation, survey, { isAuthEnabled }),
+    urlOf: (member) => workingUrlOf(member, survey, destinations),
     commandLineOf: ({ id }) => commandLineIn(probes.get(id)?.arguments),
     hasRecoveryRoute: ({ id }) => probes.get(id)?.deniesRecovery === true,
   };
@@ -43,6 +48,7 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
   const results = [
     ...checkIdentity(survey),
     ...availability,
+    ...checkClientUrls(survey, destinations),
     ...checkProgress(state, availability),
     // The cluster report says more about a failing backup than the metrics do.
     ...condition.filter(({ check }) => !availability.some((each) => each.check === check)),
@@ -77,6 +83,7 @@ function toolsOf(
     .map(([name, value]) => ` --${name}=${value}`)
     .join("");
   return {
+    isVariable,
     etcdctl: (endpoints) =>
       (isVariable("endpoints") ? `ETCDCTL_ENDPOINTS=${endpoints} etcdctl` : `etcdctl --endpoints=${endpoints}`) +
       options,

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
 import { createServer } from "node:net";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { probeEndpoint } from "./endpoint-probe.js";
 
 test.each([
@@ -35,4 +35,19 @@ test.each([
   onTestFinished(() => void server.close());
   const probe = await probeEndpoint(`http://127.0.0.1:${server.address().port}`, { timed: { timeoutMs: 120_000 } });
   expect(probe).toMatchObject({ isPeerPort: true, code, error });
+});
+
+test.each([
+  ["at once", (socket) => socket.destroy(), true],
+  ["after the request, as one for TLS does", (socket) => socket.once("data", () => socket.destroy()), undefined],
+])("a port that closes connections %s", async (_, onConnection, closesConnections) => {
+  // The connection must be seen to close, however slow the machine is.
+  const timeout = vi.spyOn(AbortSignal, "timeout");
+  if (closesConnections) timeout.mockImplementation(() => new AbortController().signal);
+  onTestFinished(() => timeout.mockRestore());
+  const server = createServer((socket) => onConnection(socket.on("error", () => {})));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const probe = await probeEndpoint(`http://127.0.0.1:${server.address().port}`, { timed: { timeoutMs: 120_000 } });
+  expect(probe.closesConnections).toBe(closesConnections);
 });

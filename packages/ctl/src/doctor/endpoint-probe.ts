@@ -25,6 +25,7 @@ import type { Connected } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { getResponse, getText } from "../member-http.js";
 import { goAlertText } from "../unreachable.js";
+import { closesAtOnce } from "./closed-connections.js";
 
 /** Every part is absent when the address did not give it. */
 export interface EndpointProbe {
@@ -37,6 +38,12 @@ export interface EndpointProbe {
   readonly isLeaderless?: boolean;
   /** Several members respond here, as behind a gateway, so only what holds for the whole cluster is kept. */
   readonly isShared?: boolean;
+  /** It is a gRPC proxy, which lists itself in place of the members. */
+  readonly isProxy?: boolean;
+  /** What single members have said through that proxy. */
+  readonly behindProxy?: readonly EndpointProbe[];
+  /** It accepts connections, and closes them before a request is sent. */
+  readonly closesConnections?: boolean;
   readonly view?: MemberView | undefined;
   /** The view comes from the status, which does not list the member's connections. */
   readonly lacksConnections?: boolean;
@@ -44,6 +51,8 @@ export interface EndpointProbe {
   readonly arguments?: readonly string[] | undefined;
   /** What an etcd-ts member has learned from its peers. */
   readonly report?: ClusterReport | undefined;
+  /** The report comes from the route of `etcdctl recover`, which was asked with or without the password. */
+  readonly route?: "anonymous" | "login";
   readonly clusterId?: string | undefined;
   readonly members?: readonly ClusterMember[] | undefined;
   /** A Go member's metrics lack the alarms that were raised before it started; its status has them all. */
@@ -63,6 +72,7 @@ const reasonLengthMax = 1000;
 
 const noResponse = "no response within";
 const badRequest = "HTTP status 400";
+const resetCodes = ["ECONNRESET", "EPIPE"];
 
 /** Whether the probe ended at `--command-timeout`, over HTTP or over gRPC. */
 export function hasTimedOut({ error = "" }: EndpointProbe): boolean {
@@ -81,21 +91,38 @@ export function isCertificateRefused({ error = "" }: EndpointProbe): boolean {
 
 /** Never rejects. */
 export async function probeEndpoint(endpoint: string, connected: Connected): Promise<EndpointProbe> {
-  let http: Parts = {};
+  let { http, code } = await tryHttp(endpoint, connected);
+  const url = httpUrlOf(endpoint, connected);
+  let calling: Promise<Parts> | undefined;
+  if (url !== undefined && resetCodes.includes(code)) {
+    // One reset shows nothing: a member that stops resets connections too, and so does a port that serves only gRPC.
+    calling = probeGrpc(endpoint, connected);
+    const closing = closesAtOnce(url, connected.timed.timeoutMs);
+    const closes = await Promise.race([closing, calling.then(({ view }) => view === undefined && closing)]);
+    ({ http, code } = await tryHttp(endpoint, connected));
+    if (closes && resetCodes.includes(code)) {
+      return { endpoint, closesConnections: true, error: "it closes new connections at once" };
+    }
+  }
+  if (unreachableCodes.includes(code) || http.isPeerPort === true || http.isLeaderless === true)
+    return { endpoint, ...http };
+  const grpc = await (calling ?? probeGrpc(endpoint, connected));
+  if (grpc.isProxy === true) return { endpoint, ...grpc };
+  if (http.isShared === true) return { endpoint, ...grpc, ...http, view: undefined, error: undefined };
+  if (http.view !== undefined) return { endpoint, ...grpc, ...http, error: undefined };
+  return { endpoint, ...grpc, lacksConnections: true, error: grpc.view ? undefined : (http.error ?? grpc.error) };
+}
+
+/** `code` is that of the error, or empty. */
+async function tryHttp(endpoint: string, connected: Connected): Promise<{ http: Parts; code: string }> {
   try {
-    http = await probeHttp(endpoint, connected);
+    return { http: await probeHttp(endpoint, connected), code: "" };
   } catch (error) {
     const { code = "" } = error as NodeJS.ErrnoException;
     const timeout = `${noResponse} ${formatDuration(connected.timed.timeoutMs)}`;
     const text = textOf(error).trim() || code;
-    http = { error: code === "ABORT_ERR" ? timeout : (goAlertText(text) ?? text) };
-    if (unreachableCodes.includes(code)) return { endpoint, ...http };
+    return { http: { error: code === "ABORT_ERR" ? timeout : (goAlertText(text) ?? text) }, code };
   }
-  if (http.isPeerPort === true || http.isLeaderless === true) return { endpoint, ...http };
-  const grpc = await probeGrpc(endpoint, connected);
-  if (http.isShared === true) return { endpoint, ...grpc, ...http, view: undefined, error: undefined };
-  if (http.view !== undefined) return { endpoint, ...grpc, ...http, error: undefined };
-  return { endpoint, ...grpc, lacksConnections: true, error: grpc.view ? undefined : (http.error ?? grpc.error) };
 }
 
 /** Undefined for a Unix socket, and for text that is no address. */
@@ -184,7 +211,10 @@ async function probeGrpc(endpoint: string, { clientOf, timed }: Connected): Prom
       ...{ id: String(id), name, isLearner },
       ...{ peerUrls, clientUrls },
     }));
-    if (status instanceof Error) return { members, error: messageOf(status), wantsCredentials: isAuthError(status) };
+    // No member has the ID 0.
+    const listed = members?.some(({ id }) => id === "0") ? { isProxy: true } : { members };
+    if (status instanceof Error) return { ...listed, error: messageOf(status), wantsCredentials: isAuthError(status) };
+    if ("isProxy" in listed) return listed;
     const view = viewOfStatus(status);
     return { members, view, alarms: view.alarms, clusterId: String(status.header.clusterId) };
   } catch (error) {
@@ -197,7 +227,7 @@ function isAuthError(error: unknown): boolean {
   return isEtcdError(error) && reasons.includes(error.reason ?? "");
 }
 
-function viewOfStatus(status: StatusResponse): MemberView {
+export function viewOfStatus(status: StatusResponse): MemberView {
   const { header, version, raftTerm: term, raftIndex, raftAppliedIndex, errors } = status;
   const leader = String(status.leader);
   return {

@@ -40,7 +40,7 @@ test.each([
 ])("a wiped member that waits because %s leads gets the command that ends the wait", (_, leader) => {
   const [line] = problems([leader, up("2"), wiped]);
   expect(line).toContain("The leader m1 runs without --join");
-  expect(line).toContain("| etcdctl --endpoints=http://c1,http://c2 move-leader 2 |");
+  expect(line).toContain("| etcdctl --endpoints=http://c1 move-leader 2 |");
 });
 
 test("without a voter that has --join, the member is replaced by hand", () => {
@@ -49,10 +49,9 @@ test("without a voter that has --join, the member is replaced by hand", () => {
   expect(line).not.toContain("rejoins by itself");
 });
 
-test("the leadership is to be moved for a dead member's replacement and for growth too", () => {
+test("the leadership is to be moved for growth too", () => {
   const apart = { connected: ["1", "2"] };
   const pair = [up("1", apart), up("2", { ...joined(), ...apart })];
-  expect(problems([...pair, { kind: "failed" }])[0]).toMatch(/Only if its data is lost.*move-leader 2$/);
   expect(problems(pair)).toEqual([expect.stringMatching(/^warning size: .*move-leader 2$/)]);
 });
 

@@ -11,7 +11,7 @@ import {
   type ReportedMember,
 } from "@etcd-ts/api/internal";
 import { table } from "@etcd-ts/cli";
-import type { CheckResult } from "./result.js";
+import type { CheckResult, Severity } from "./result.js";
 
 export interface Diagnosis {
   readonly status: "healthy" | "warning" | "critical";
@@ -30,7 +30,37 @@ const unseenVerdicts = {
   warning: "The cluster needs attention, and not all its members were seen to work.",
 };
 
-export function diagnosisText({ status, state, results }: Diagnosis): string {
+const prefixWidth = "[critical] ".length;
+/** Longer lines are hard to read, however wide the terminal is. */
+const sentenceColumnsMax = 120;
+/** A terminal that is too narrow for the table loses these, in this order. */
+const optionalHeads = ["version", "id", "term"];
+const order: readonly Severity[] = ["ok", "unknown", "critical", "warning"];
+
+/**
+ * `columns` is the width of the terminal. Without one, every result is a line of its own that begins with
+ * `[severity] check:`, which scripts may read.
+ */
+export function diagnosisText({ status, state, results }: Diagnosis, columns?: number): string {
+  const width = columns === undefined ? Number.POSITIVE_INFINITY : Math.min(columns, sentenceColumnsMax);
+  const sorted = status === "healthy" ? results : order.flatMap((level) => results.filter(has(level)));
+  const isBrief = columns !== undefined && status !== "healthy";
+  const lines = [
+    ...(isBrief ? passedLines(results, width) : []),
+    ...sorted.flatMap((each) => (isBrief && each.severity === "ok" ? [] : resultLines(each, width))),
+    "",
+    ...wrap("", verdictOf(status, results), width),
+    ...worstLines(sorted, width),
+  ];
+  return `${memberTable(state, columns)}${lines.map(printable).join("\n")}\n`;
+}
+
+function has(level: Severity): (result: CheckResult) => boolean {
+  return ({ severity }) => severity === level;
+}
+
+function memberTable(state: ClusterState, columns = Number.POSITIVE_INFINITY): string {
+  if (state.members.length === 0) return "";
   const rows = state.members.map((member) => {
     const { view } = member.probe;
     const peers = view?.connected.filter((id) => id !== member.id).map((id) => nameOfId(state, id));
@@ -38,22 +68,79 @@ export function diagnosisText({ status, state, results }: Diagnosis): string {
     return [nameOf(member), formatId(member.id), roleOf(state, member), ...known].map((cell) => printable(`${cell}`));
   });
   const heads = ["member", "id", "state", "version", "term", "commit index", "connected to"];
-  const lines = results.flatMap(({ check, severity, message, steps }) => [
-    `${`[${severity}]`.padEnd(10)} ${check}: ${message}`,
+  const fits = (text: string): boolean => text.split("\n").every((line) => line.length <= columns);
+  let text = table(heads, rows);
+  for (let count = 0; count <= optionalHeads.length && !fits(text); count++) {
+    const isShown = (_: string, at: number): boolean => !optionalHeads.slice(0, count).includes(heads[at] ?? "");
+    text = plainTable([heads.map((head) => head.toUpperCase()), ...rows].map((row) => row.filter(isShown)));
+  }
+  return `${text}\n`;
+}
+
+function plainTable(rows: readonly (readonly string[])[]): string {
+  const widthOf = (at: number): number => Math.max(...rows.map((row) => row[at]?.length ?? 0));
+  const lines = rows.map((row) => row.map((cell, at) => cell.padEnd(widthOf(at))).join("  "));
+  return lines.map((line) => `${line.trimEnd()}\n`).join("");
+}
+
+/** The checks that have no other result than `ok`. */
+function passedLines(results: readonly CheckResult[], width: number): readonly string[] {
+  const names = [...new Set(results.map(({ check }) => check))].filter((name) =>
+    results.every(({ check, severity }) => check !== name || severity === "ok"),
+  );
+  return names.length === 0 ? [] : wrap("[ok]".padEnd(prefixWidth), `${names.join(", ")}: passed.`, width);
+}
+
+function resultLines({ check, severity, message, steps }: CheckResult, width: number): readonly string[] {
+  return [
+    ...wrap(`[${severity}]`.padEnd(prefixWidth), `${check}: ${message}`, width),
     ...steps.flatMap(({ text, commands }, index) => [
-      `           ${index + 1}. ${text}`,
-      ...commands.map((command) => `                ${command}`),
+      ...wrap(`${" ".repeat(prefixWidth)}${index + 1}. `, text, width),
+      ...commands.map((command) => `${" ".repeat(prefixWidth + 5)}${command}`),
     ]),
-  ]);
-  return `${rows.length === 0 ? "" : `${table(heads, rows)}\n`}${lines.map(printable).join("\n")}\n\n${verdictOf(status, results)}\n`;
+  ];
+}
+
+/** Of several problems of one severity, an earlier one is the more likely cause of the others. */
+function worstLines(sorted: readonly CheckResult[], width: number): readonly string[] {
+  const worst = sorted.find(({ severity }) => severity === "critical" || severity === "warning");
+  if (worst === undefined) return [];
+  const [step] = worst.steps;
+  const [sentence = ""] = worst.message.split(/(?<=\.) /);
+  const problem = wrap(`Worst problem (${worst.check}): `, sentence, width, 2);
+  if (step === undefined) return problem;
+  return [
+    ...problem,
+    ...wrap("First step: ", step.text, width, 2),
+    ...step.commands.map((command) => `    ${command}`),
+  ];
+}
+
+/** Breaks lines only at spaces, so that a URL or a path stays in one piece. */
+function wrap(prefix: string, text: string, width: number, indent = prefix.length): readonly string[] {
+  const [first = "", ...words] = text.split(" ");
+  const lines: string[] = [];
+  let line = prefix + first;
+  for (const word of words) {
+    if (line.length + 1 + word.length <= width) line += ` ${word}`;
+    else {
+      lines.push(line);
+      line = " ".repeat(indent) + word;
+    }
+  }
+  return [...lines, line];
 }
 
 /** A cluster is said to be healthy, or to work, only if it was seen to work. */
 function verdictOf(status: Diagnosis["status"], results: readonly CheckResult[]): string {
-  const unknown = [...new Set(results.filter(({ severity }) => severity === "unknown").map(({ check }) => check))];
-  const isUnseen = results.some(({ check, severity }) => check === "progress" && severity !== "ok");
-  const verdict = (isUnseen ? unseenVerdicts : verdicts)[status];
+  const unknown = [...new Set(results.filter(has("unknown")).map(({ check }) => check))];
+  const verdict = (isSeenWorking(results) ? verdicts : unseenVerdicts)[status];
   return unknown.length === 0 ? verdict : `${verdict} Not checked: ${unknown.join(", ")}.`;
+}
+
+function isSeenWorking(results: readonly CheckResult[]): boolean {
+  const progress = results.filter(({ check }) => check === "progress");
+  return progress.length > 0 && progress.every(has("ok"));
 }
 
 export function diagnosisJson({ status, state, results }: Diagnosis): string {
@@ -68,7 +155,7 @@ export function diagnosisJson({ status, state, results }: Diagnosis): string {
     };
   });
   const clusterId = state.clusterId === "0" ? undefined : formatId(state.clusterId);
-  return `${JSON.stringify({ status, clusterId, members, checks: results })}\n`;
+  return `${JSON.stringify({ status, isSeenWorking: isSeenWorking(results), clusterId, members, checks: results })}\n`;
 }
 
 function roleOf(state: ClusterState, member: ReportedMember): string {

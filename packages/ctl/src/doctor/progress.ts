@@ -28,7 +28,8 @@ function describeWork(state: ClusterState): readonly CheckResult[] {
     return kind === "responded" && !isExempt && !served.includes(member);
   });
   if (unseen.length > 0) {
-    const why = "If a member is busy, run doctor again. The check also needs /metrics at the client URL";
+    const why =
+      "If a member is busy, run doctor again. Doctor must also reach its client URL, and may need --user=root if that serves only gRPC";
     return [
       result(
         "progress",
@@ -45,7 +46,9 @@ function describeWork(state: ClusterState): readonly CheckResult[] {
     ];
   }
   if (served.length === 0) return [];
-  return [result("progress", "ok", `Linearizable reads succeed on ${namesOf(served)}, and no proposal is overdue.`)];
+  const hasSeenWrites = watchedIn(state).every(({ progress }) => progress.watchedSeconds > 0);
+  const writes = hasSeenWrites ? ", and no proposal is overdue" : "";
+  return [result("progress", "ok", `Linearizable reads succeed on ${namesOf(served)}${writes}.`)];
 }
 
 /**
@@ -63,7 +66,7 @@ function hasWorked({
 
 function describeStorage(state: ClusterState): readonly CheckResult[] {
   const silent = watchedIn(state).flatMap(({ member, progress }) => (progress.electionSeconds ? [] : member));
-  const message = `Go etcd and releases before 1.4 do not report a disk that hangs or a lease that is overdue: ${namesOf(silent)}.`;
+  const message = `A disk that hangs or a lease that is overdue is not reported by Go etcd, by releases before 1.4, or over gRPC alone: ${namesOf(silent)}.`;
   return silent.length === 0 ? [] : [result("stalls", "unknown", message)];
 }
 

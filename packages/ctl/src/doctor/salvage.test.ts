@@ -50,12 +50,11 @@ test("members that all started damaged are not said to wait for an election or a
   expect(messages).toContainEqual(expect.stringContaining("No member leads"));
 });
 
-test("a member that is down may be healthy, and no new cluster is forced from damaged data", () => {
+test("a member that is down may be healthy, so neither a salvage nor a forced start is printed", () => {
   const down = { kind: "failed", error: "refused" };
   const steps = stepsFor([alone, down, down]);
-  expect(steps).toMatch(/^Start m2, m3 first/);
-  expect(steps).toMatch(withVariables);
-  expect(steps).not.toContain("force-new-cluster");
+  expect(steps).toMatch(/^Start m2, m3 first.*docs.operations.salvage.md/s);
+  expect(steps).not.toMatch(/etcdutl|force-new-cluster/);
 });
 
 test("a member that runs without responding, as Go etcd does until it has a leader, is not to be started", () => {
@@ -81,11 +80,6 @@ test("an only voter that asks no learner for a copy gets a salvage over the lear
   const learners = [running("2", false), running("3", false)];
   expect(stepsFor([voterWith("no-healthy-peer"), ...learners], { voters: 1 })).toMatch(withVariables);
   expect(stepsFor([voterWith("waiting"), ...learners], { voters: 1 })).not.toMatch(withVariables);
-});
-
-test("members that refuse to start get the command too", () => {
-  const given = ["a", "b", "c"].map((endpoint) => ({ endpoint, error: "connection refused" }));
-  expect(stepsFor([], { given })).toMatch(withVariables);
 });
 
 test.each([

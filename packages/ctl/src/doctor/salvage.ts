@@ -31,11 +31,15 @@ export function checkAllDamaged(survey: Survey, context: RemedyContext): CheckRe
   if (state.members.some(({ probe }) => probe.kind === "responded" && probe.view === undefined)) return undefined;
   const first = stepsToHealthyData(survey).map((text) => ({ text, commands: [] }));
   const condition = first.length === 0 ? "To recover, " : "Only if all are damaged or lost: ";
+  // A member that is known, and has not given its state, may be healthy.
+  const last = state.members.some(({ probe }) => probe.view === undefined)
+    ? [{ text: `${condition}see docs/operations/salvage.md, or restore a backup.`, commands: [] }]
+    : salvageSteps(survey, context, condition);
   const message = "Every member that responds has damaged data, so none can repair the others.";
   // An alarm quarantines the member that it names, even if its data are intact again.
   const isAlarmed = state.alarms.some(({ kind, memberId }) => kind === "CORRUPT" && memberId === voter?.id);
   const disarm = voter !== undefined && otherVoter === undefined && isAlarmed ? leftoverAlarmSteps(context, voter) : [];
-  return result("data", "critical", message, ...disarm, ...first, ...salvageSteps(survey, context, condition));
+  return result("data", "critical", message, ...disarm, ...first, ...last);
 }
 
 /** What to do about the members that have not given their state. */
@@ -59,11 +63,7 @@ function stepsToHealthyData({ state, given }: Survey): readonly string[] {
 }
 
 /** `condition`: the beginning of the first sentence. */
-export function salvageSteps(
-  { state, given }: Survey,
-  { commandLineOf }: RemedyContext,
-  condition: string,
-): readonly Step[] {
+function salvageSteps({ state, given }: Survey, { commandLineOf }: RemedyContext, condition: string): readonly Step[] {
   const lines = state.members.map((member) => commandLineOf?.(member));
   const known = lines.map((line) => line?.dataDir);
   const count = known.length > 1 ? known.length : Math.max(1, given.length);
@@ -77,12 +77,14 @@ export function salvageSteps(
   );
   const hasLogs = lines.some((line) => line?.walDir);
   const flags = paths.map((path, at) => `--data-dir=${path}${hasLogs ? ` --wal-dir=${logs[at]}` : ""}`);
+  const variables = isKnown ? "" : `, and set DATA_DIR_1${hasLogs ? ", WAL_DIR_1" : ""} and so on to their paths`;
+  const gather = `${condition}stop all members. Copy or mount all their data directories on one host${variables}.`;
   const save =
-    `${condition}${salvageWords.save}. The directories must be copied or mounted on one host. ` +
-    "If the members have a --wal-dir, the command needs one for each --data-dir. " +
+    "Save what is intact in them. If the members have a --wal-dir, the command needs one for each --data-dir. " +
     "It takes each damaged row from a directory that has it intact, changes none of them, and lists what is lost:";
-  const restore = `Then ${salvageWords.restore}. If a member has a --wal-dir, move that aside first, and add the flag. Add each member's --name, --initial-cluster and --initial-advertise-peer-urls:`;
+  const restore = `Then ${salvageWords.restore}. If a member has a --wal-dir, move that aside first, and add the flag. Set NEW_DATA_DIR, and add each member's --name, --initial-cluster and --initial-advertise-peer-urls:`;
   return [
+    { text: gather, commands: [] },
     { text: save, commands: [`etcdutl salvage ${snapshot} ${flags.join(" ")}`] },
     { text: restore, commands: [`etcdutl snapshot restore ${snapshot} --data-dir="\${NEW_DATA_DIR:?}"`] },
   ];

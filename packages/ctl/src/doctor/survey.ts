@@ -21,6 +21,7 @@ import {
 import type { Connected } from "../context.js";
 import { type EndpointProbe, membersAtPeerPort, probeEndpoint } from "./endpoint-probe.js";
 import { withRecoverySurvey } from "./grpc-only.js";
+import { withMembersBehind } from "./grpc-proxy.js";
 
 export interface Survey {
   readonly state: ClusterState;
@@ -37,7 +38,7 @@ const settleMs = 2500;
 /** A new backup history becomes current after 20 seconds. One that still waits after this time is reported. */
 const historyWaitMs = 30_000;
 /** Clusters have up to nine members, with one or two URLs each. */
-const advertisedUrlsMax = 64;
+export const advertisedUrlsMax = 64;
 
 /** Waits out the states that end by themselves. `notify` gets a line for the user before a long wait. */
 export async function surveyCluster(connected: Connected, notify: (line: string) => void): Promise<Survey> {
@@ -93,6 +94,7 @@ async function surveyOnce(connected: Connected): Promise<Survey> {
       endpoints.map((endpoint) =>
         probeEndpoint(endpoint, connected)
           .then((probe) => withRecoverySurvey(probe, connected))
+          .then((probe) => withMembersBehind(probe, connected))
           .then(withIdentity),
       ),
     );
@@ -104,7 +106,11 @@ async function surveyOnce(connected: Connected): Promise<Survey> {
     .flatMap(({ clientUrls, peerUrls }) => (usesPeerPorts ? peerUrls : clientUrls))
     .filter((url) => !connected.endpoints.includes(url));
   const discovered = await probeAll([...new Set(others)].slice(0, advertisedUrlsMax));
-  const furthest = listSources(given, discovered);
+  const direct = listSources(given, discovered);
+  const proxied = given.flatMap(({ behindProxy = [] }) => behindProxy);
+  // A proxy gives no member list, so it is the source only if no member responds itself.
+  const isProxied = proxied.length > 0 && !direct.some(({ view, members, report }) => view ?? members ?? report);
+  const furthest = isProxied ? proxied.filter(({ clusterId }) => clusterId === proxied[0]?.clusterId) : direct;
   const listed = membersIn(furthest);
   const all = [...new Set([...furthest, ...given, ...discovered])];
   const probes = new Map<string, EndpointProbe>();
@@ -112,7 +118,7 @@ async function surveyOnce(connected: Connected): Promise<Survey> {
     const probe = all.find(({ view }) => view?.id === id);
     if (probe !== undefined) probes.set(id, probe);
   }
-  const members = listed.map((member) => ({ ...member, probe: resultFor(member, all, probes) }));
+  const members = listed.map((member) => ({ ...member, probe: resultFor(member, { all, given }, probes) }));
   members.sort((a, b) => (a.name + a.id < b.name + b.id ? -1 : 1));
   const views = [...viewsIn({ members })].sort((a, b) => b.appliedIndex - a.appliedIndex);
   const [first] = furthest;
@@ -120,7 +126,7 @@ async function surveyOnce(connected: Connected): Promise<Survey> {
     clusterId: furthest.find(({ clusterId }) => clusterId)?.clusterId ?? first?.report?.clusterId ?? "0",
     // Findings call this member isolated when only it has no leader.
     servedBy: views.find(({ leader }) => leader === "0")?.id ?? "0",
-    ...{ isProxied: false, isRedacted: false, members, lastHour: undefined },
+    ...{ isProxied, isRedacted: false, members, lastHour: undefined },
     outsiders: outsidersIn(all, members),
     alarms: furthest.find(({ alarms }) => alarms)?.alarms ?? views[0]?.alarms ?? [],
   };
@@ -196,13 +202,19 @@ function membersIn(probes: readonly EndpointProbe[]): readonly ClusterMember[] {
     const { id, name, peerUrls, clientUrls } = member;
     const own = probes.find(({ view }) => view?.id === id);
     const isLearner = member.isLearner || (own !== undefined && isLearnerAt(own));
-    return { id, name, peerUrls, isLearner, clientUrls: own && clientUrls.length === 0 ? [own.endpoint] : clientUrls };
+    const isOwnUrl = own !== undefined && own.isProxy !== true && clientUrls.length === 0;
+    return { id, name, peerUrls, isLearner, clientUrls: isOwnUrl ? [own.endpoint] : clientUrls };
   });
+}
+
+/** An endpoint may be given without its scheme. */
+export function isSameAddress(url: string, endpoint: string): boolean {
+  return url === endpoint || url.endsWith(`://${endpoint}`);
 }
 
 function resultFor(
   member: ClusterMember,
-  all: readonly EndpointProbe[],
+  { all, given }: Readonly<Record<"all" | "given", readonly EndpointProbe[]>>,
   probes: ReadonlyMap<string, EndpointProbe>,
 ): ReportedMember["probe"] {
   // A peer's report also covers members that cannot be reached from here, or that serve no clients yet.
@@ -210,12 +222,11 @@ function resultFor(
   const relayedView = relayed.find(({ view }) => view)?.view;
   const own = probes.get(member.id);
   if (own?.view !== undefined) {
-    const { repair, autoMembership, backup, replica, preference } = relayedView ?? own.view;
+    const { repair, autoMembership, backup, preference } = relayedView ?? own.view;
     const { lastLeader, lastLeaderTerm } = own.view.leader === "0" ? (relayedView ?? own.view) : own.view;
     const connected = own.lacksConnections ? (relayedView?.connected ?? [...probes.keys()]) : own.view.connected;
     const view: MemberView = {
-      replica,
-      log: relayedView?.log,
+      ...relayedView,
       ...own.view,
       repair,
       autoMembership,
@@ -224,6 +235,8 @@ function resultFor(
       lastLeader,
       lastLeaderTerm,
       connected,
+      // Only what the watch sees counts.
+      progress: undefined,
     };
     return { kind: "responded", view };
   }
@@ -235,6 +248,10 @@ function resultFor(
   if (waiting !== undefined) return { kind: "failed", error: waiting.error ?? "", code: waiting.code };
   // A Go member gives no view at its peer port.
   if (tried.some(({ isPeerPort, view }) => isPeerPort && !view)) return { kind: "responded" };
+  // It responds to its peers, so its advertised URL may only be out of doctor's reach. Without a leader, it may not serve yet.
+  const hasLeader = all.some(({ view }) => view !== undefined && view.leader !== "0");
+  const isGiven = given.some(({ endpoint }) => urls.some((url) => isSameAddress(url, endpoint)));
+  if (hasLeader && !isGiven && relayed.some(({ kind }) => kind === "responded")) return { kind: "responded" };
   const isUnstarted = member.name === "" && member.peerUrls.length > 0;
   if (isUnstarted || relayed.some(({ kind }) => kind === "unstarted")) return { kind: "unstarted" };
   // A member that has had no quorum since its start responds only to its peers.

@@ -1,7 +1,7 @@
 /**
  * Watches the members of a survey for a short time, and adds what it has seen to their views. A member of this release
- * reports on itself. Go etcd and earlier releases are watched through their health checks and metrics. Nothing here needs a
- * sign-in.
+ * reports on itself. Go etcd and earlier releases are watched through their health checks and metrics. Where a port serves
+ * only gRPC, doctor makes linearizable reads itself. Only those need a sign-in.
  */
 
 import { setTimeout as delay } from "node:timers/promises";
@@ -21,7 +21,9 @@ import {
 import { ZonedUrl } from "@etcd-ts/grpc/internal";
 import type { Connected } from "../context.js";
 import { getResponse, type HttpResponse } from "../member-http.js";
+import { callRoute } from "../recover/route.js";
 import { type EndpointProbe, httpUrlOf } from "./endpoint-probe.js";
+import { callsThroughProxy } from "./grpc-proxy.js";
 import { gauge } from "./metric-values.js";
 import type { Survey } from "./survey.js";
 
@@ -53,19 +55,27 @@ export async function watchCluster(survey: Survey, connected: Connected): Promis
     const base = probe?.metrics === undefined && !probe?.isPeerPort ? undefined : httpUrlOf(probe.endpoint, connected);
     return base && openSession(base, connected, beganMs);
   };
-  const relay = [...survey.given, ...survey.discovered].find(({ report }) => report);
+  const direct = [...survey.given, ...survey.discovered];
+  const relay = direct.find(({ report, route }) => report && !route) ?? direct.find(({ report }) => report);
+  const relayedProgress = async (id: string): Promise<ProgressView | undefined> => {
+    const base = relay && httpUrlOf(relay.endpoint, connected);
+    if (relay === undefined || base === undefined) return undefined;
+    const session = openSession(base, connected, beganMs);
+    return poll(session, async () => {
+      const report = await reportOf(relay, session, connected);
+      return report?.members.find((member) => member.id === id)?.probe.view?.progress;
+    });
+  };
   const progressOf = async ({ id }: ReportedMember): Promise<ProgressView | undefined> => {
     const probe = probes.get(id);
-    const session = sessionOf(probe);
+    const session = probe?.isProxy ? undefined : sessionOf(probe);
     if (session !== undefined) {
       return probe?.isPeerPort
-        ? poll(session, "/members/view", (view: MemberView) => view.progress)
+        ? poll(session, async () => jsonIn<MemberView>(await session.get("/members/view"))?.progress)
         : watchMember(session, probe?.metrics ?? "");
     }
-    const base = relay && httpUrlOf(relay.endpoint, connected);
-    const pick = ({ members }: ClusterReport): ProgressView | undefined =>
-      members.find((member) => member.id === id)?.probe.view?.progress;
-    return base && poll(openSession(base, connected, beganMs), "/console/cluster.json", pick);
+    const [relayed, read] = await Promise.all([relayedProgress(id), probe && readOverGrpc(probe, connected)]);
+    return relayed ?? read;
   };
   const members = await Promise.all(
     state.members.map(async (member): Promise<ReportedMember> => {
@@ -94,19 +104,45 @@ async function repeat({ now }: Session, intervalMs: number, step: () => Promise<
   }
 }
 
-/** Returns the last progress that `pick` has found in the JSON at `path`. */
-async function poll<Value>(
-  session: Session,
-  path: string,
-  pick: (value: Value) => ProgressView | undefined,
-): Promise<ProgressView | undefined> {
+/** Returns the last progress that `ask` has found. */
+async function poll(session: Session, ask: () => Promise<ProgressView | undefined>): Promise<ProgressView | undefined> {
   let progress: ProgressView | undefined;
   await repeat(session, pollMs, async () => {
-    const value = jsonIn<Value>(await session.get(path));
-    progress = (value && pick(value)) || progress;
+    progress = (await ask()) ?? progress;
     return true;
   });
   return progress;
+}
+
+async function reportOf(
+  { endpoint, route }: EndpointProbe,
+  session: Session,
+  connected: Connected,
+): Promise<ClusterReport | undefined> {
+  if (route === undefined) return jsonIn<ClusterReport>(await session.get("/console/cluster.json"));
+  const login = route === "login" ? connected.login : undefined;
+  const signal = AbortSignal.timeout(Math.max(1, Math.ceil(endMs - session.now())));
+  const response = await callRoute(endpoint, { action: "survey" }, { ...connected, login }, signal);
+  return response.kind === "survey" ? response.report : undefined;
+}
+
+/** Undefined unless the member has completed a linearizable read. A failure may be a refusal, so it shows no fault. */
+async function readOverGrpc(
+  { endpoint, view, isProxy }: EndpointProbe,
+  { clientOf }: Connected,
+): Promise<ProgressView | undefined> {
+  const { kv, cluster } = clientOf(endpoint);
+  const timed = { timeoutMs: watchMs };
+  // The member list needs no permission, but a proxy makes up its own.
+  const reads = isProxy
+    ? Array.from({ length: callsThroughProxy }, () => kv.get("health", { ...timed, countOnly: true }))
+    : [cluster.memberList({ ...timed, linearizable: true })];
+  const hasRead = (await Promise.allSettled(reads)).some(
+    (read) => read.status === "fulfilled" && String(read.value.header.memberId) === view?.id,
+  );
+  if (!hasRead) return undefined;
+  // One read covers no time, and says nothing of pauses or pending writes.
+  return { ...new ProgressLog(0).view(0), hasRead, isLeader: view?.leader === view?.id };
 }
 
 /** `metrics` are those of the survey. */
