@@ -25,7 +25,7 @@ interface Check {
 interface Report {
   readonly code: number;
   readonly isSeenWorking: boolean;
-  readonly members: readonly { readonly name: string; readonly state: string }[];
+  readonly members: readonly { readonly id: string; readonly name: string; readonly state: string }[];
   readonly checks: readonly Check[];
   /** `severity check` of each warning and critical result. A test machine's disk may really be slow. */
   readonly problems: readonly string[];
@@ -198,7 +198,8 @@ async function deadAndUnstartedMembers(kind: DoctorKind): Promise<void> {
   const [check = "", ...others] = await until("the dead member", patienceMs, unreachable);
   assert.deepEqual(others, []);
   assert.match((await subject.shell(check)).error, /Failed to get the status of endpoint/);
-  const replaced = subject.shell(`etcdctl --endpoints=${subject.first.clientUrl} member replace ${dead.name}`);
+  const id = (await subject.expect(["warning members"])).members.find(({ name }) => name === dead.name)?.id;
+  const replaced = subject.shell(`etcdctl --endpoints=${subject.first.clientUrl} member replace ${id}`);
   const unstarted = async (): Promise<Report | undefined> => {
     const { out } = await subject.shell(`etcdctl doctor --endpoints=${subject.first.clientUrl}`);
     return out.includes("has never started") ? subject.expect(["warning members"]) : undefined;

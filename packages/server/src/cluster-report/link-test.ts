@@ -38,7 +38,7 @@ const retransmissionMs = 200;
 const query = `?padding=${"0".repeat(7000)}`;
 const responseBytesMax = 32 * 1024;
 /** So many connections in a row must be closed before a certificate is suspected. */
-const closedCountMin = 4;
+const closedCountMin = 2;
 
 interface Attempt {
   readonly ms: number;
