@@ -22,6 +22,8 @@ export {
   type ReplicaView,
   type ReportedMember,
   type Rival,
+  type Settings,
+  uptimeOf,
   viewsIn,
 } from "./diagnosis/cluster-state.js";
 export {
@@ -37,20 +39,18 @@ export {
   waitsToJoin,
 } from "./diagnosis/codes.js";
 export { damageAdvice, repairFirst, salvageWords } from "./diagnosis/damage-advice.js";
-export { knownPeersIn, samples, viewIn } from "./diagnosis/exposed-view.js";
+export { knownPeersIn, resourcesIn, samples, viewIn } from "./diagnosis/exposed-view.js";
 export {
   type Finding,
   findingsIn,
   isCurrent,
   isSevere,
-  type QuotaUse,
   quorumOf,
-  quotaShareMax,
   replicaLagSecondsMax,
   type SevereKind,
   syncSecondsMax,
 } from "./diagnosis/findings.js";
-export { formatId, formatMoment } from "./diagnosis/format.js";
+export { formatDate, formatId, formatMoment } from "./diagnosis/format.js";
 export { excludes, formerLearners, isCutOff, withoutFormerLearners } from "./diagnosis/histories.js";
 export { isOftenPaused, pairsIn, watchedIn } from "./diagnosis/progress.js";
 export {
@@ -86,7 +86,28 @@ export {
   type RecoveryRefusal,
 } from "./diagnosis/recovery-plan.js";
 export { admissionSteps, hasRemedy, leftoverAlarmSteps, remedyFor } from "./diagnosis/remedies.js";
+export {
+  type Amounts,
+  certificateUse,
+  groupOf,
+  type Resource,
+  type ResourceUse,
+  resourceStates,
+  resourceTable,
+  resourceUse,
+  type ValidityPeriod,
+} from "./diagnosis/resource-table.js";
+export { type ResourceFigures, resourceWords } from "./diagnosis/resource-words.js";
+export {
+  byUrgency,
+  describeUse,
+  describeValidity,
+  type MemberUse,
+  resourceFindings,
+  usesIn,
+} from "./diagnosis/resources.js";
 export { sentence } from "./diagnosis/sentences.js";
+export { settingsFindings, settingsOf } from "./diagnosis/settings.js";
 export { shellWord } from "./diagnosis/shell.js";
 export { type CommandLine, etcdctl, etcdctlFor, type RemedyContext, type Step } from "./diagnosis/steps.js";
 export {

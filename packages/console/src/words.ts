@@ -8,6 +8,7 @@ import { editingWords } from "./words/editing.js";
 import { failureWords } from "./words/failures.js";
 import { healthWords } from "./words/health.js";
 import { loadWords } from "./words/load.js";
+import { resourceWords } from "./words/resources.js";
 import { transferWords } from "./words/transfer.js";
 
 export type Language = "en" | "zh";
@@ -17,6 +18,7 @@ const table = {
   ...failureWords,
   ...healthWords,
   ...loadWords,
+  ...resourceWords,
   ...transferWords,
 
   // The frame.

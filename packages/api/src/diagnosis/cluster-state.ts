@@ -6,6 +6,7 @@
 import type { Build } from "../build.js";
 import { formatId } from "./format.js";
 import type { ProgressView } from "./progress-view.js";
+import type { ResourceUse } from "./resource-table.js";
 
 export interface ClusterMember {
   readonly id: string;
@@ -62,7 +63,17 @@ export interface MemberView {
   readonly alarms: readonly Alarm[];
   /** Absent unless it runs with `--join`. */
   readonly autoMembership?: AutoMembershipView | undefined;
+  /** Go etcd and releases before 1.5 report none. Only their quotas are known, and only from their metrics. */
+  readonly resources?: readonly ResourceUse[] | undefined;
+  readonly settings?: Settings | undefined;
+  /** Absent in Go etcd and in releases before 1.5. Read it with `uptimeOf`. */
+  readonly uptimeSeconds?: number | undefined;
+  /** When its process started, in Unix seconds by its own clock. Only its metrics give this. */
+  readonly startedSeconds?: number | undefined;
 }
+
+/** The values that should be the same on all members, by flag. One that is not known is absent. */
+export type Settings = Readonly<Partial<Record<"quota-backend-bytes" | "auth-token" | "election-timeout", string>>>;
 
 export interface LogView {
   /** The last entry that is on its disk, whether or not it is committed. */
@@ -250,6 +261,13 @@ export function nameOf(member: ClusterMember): string {
 export function nameAndUrlOf(member: ClusterMember): string {
   const [url] = member.clientUrls;
   return url === undefined ? nameOf(member) : `${nameOf(member)} (${url})`;
+}
+
+/** In whole seconds. `nowMs` is the reader's Unix time, which counts only where the member gives no uptime itself. */
+export function uptimeOf(view: MemberView | undefined, nowMs: number): number | undefined {
+  const { uptimeSeconds, startedSeconds } = view ?? {};
+  if (uptimeSeconds !== undefined || startedSeconds === undefined) return uptimeSeconds;
+  return Math.max(0, Math.floor(nowMs / 1000 - startedSeconds));
 }
 
 export function viewsIn({ members }: Pick<ClusterReport, "members">): readonly MemberView[] {

@@ -11,6 +11,7 @@ import {
   type MemberView,
   type ReportedMember,
   remedyFor,
+  resourceUse,
   sentence,
   waitingToJoin,
 } from "../internal.js";
@@ -84,8 +85,8 @@ test("in a dispute the hashes of replicas are compared too", () => {
   ]);
 });
 
-const kinds = (state: ClusterState, sizeBytes = 10) =>
-  findingsIn(state, { sizeBytes, quotaBytes: 100 })
+const kinds = (state: ClusterState) =>
+  findingsIn(state)
     .map(({ kind }) => kind)
     .join(" ");
 const leaderless = { leader: "0" };
@@ -142,8 +143,10 @@ test("alarms are read from a status, and replace the quota warning", () => {
     { kind: "NOSPACE", memberId: "2" },
     { kind: "CORRUPT", memberId: "0" },
   ]);
-  expect(kinds(stateOf(healthy), 85)).toBe("nearQuota");
-  expect(kinds(stateOf(healthy, { alarms }), 100)).toBe("noSpace corrupt");
+  const resources = [resourceUse("storage-quota", { used: 85, limit: 100 })];
+  const full = healthy.map((each) => ({ ...each, probe: { ...each.probe, view: { ...each.probe.view, resources } } }));
+  expect(kinds(stateOf(full))).toBe("resource");
+  expect(kinds(stateOf(full, { alarms }))).toBe("noSpace corrupt");
 });
 
 test("a disk is slow when it mostly is; one recent stall counts", () => {

@@ -13,6 +13,8 @@ import {
 import { formerLearners, withoutFormerLearners } from "./histories.js";
 import { heldCopyFindings, type IdentityFinding, joinMismatchFindings, twoClustersFindings } from "./identity.js";
 import { type ProgressFinding, progressFindings } from "./progress.js";
+import { type ResourceFinding, resourceFindings } from "./resources.js";
+import { type SettingsFinding, settingsFindings } from "./settings.js";
 import { highestCommit, isUp, leaderOf, witnessesOf } from "./topology.js";
 
 export type Finding =
@@ -36,20 +38,14 @@ export type Finding =
   /** It does not respond to the console's probe, but other members are connected to it. */
   | { readonly kind: "unresponsive"; readonly member: ReportedMember; readonly witnesses: readonly ReportedMember[] }
   | { readonly kind: "disconnected"; readonly member: ReportedMember; readonly peer: ReportedMember }
-  /** `share` of the quota that the database uses, 0 to 1. */
-  | { readonly kind: "nearQuota"; readonly share: number }
+  | ResourceFinding
+  | SettingsFinding
   | { readonly kind: "behind"; readonly member: ReportedMember; readonly entries: number }
   | { readonly kind: "replicaLagging"; readonly member: ReportedMember; readonly seconds: number }
   /** A replica serves no clients for lack of `resource`. */
   | { readonly kind: "replicaShort"; readonly member: ReportedMember; readonly resource: "disk" | "memory" }
   | BackupFinding
   | { readonly kind: "slowDisk" | "stalled"; readonly seconds: number };
-
-/** What counts towards a member's quota. A quota of 0 is not known. */
-export interface QuotaUse {
-  readonly sizeBytes: number;
-  readonly quotaBytes: number;
-}
 
 /** Nothing can be written, or data is wrong. */
 const severe = [
@@ -80,7 +76,6 @@ export function isCurrent({ kind }: Finding): boolean {
 const entriesBehindMax = 5000;
 /** Clients commonly give a request five seconds. */
 export const replicaLagSecondsMax = 5;
-export const quotaShareMax = 0.8;
 /** A heartbeat interval: a slower fsync delays every write noticeably. */
 export const syncSecondsMax = 0.1;
 /** An election timeout: a member that is silent for so long counts as failed. */
@@ -90,7 +85,7 @@ const recentSamples = 18;
 /** An idle member has samples only for the intervals in which it wrote. */
 const syncSamplesMin = 6;
 
-export function findingsIn(reported: ClusterState, status: QuotaUse | undefined): readonly Finding[] {
+export function findingsIn(reported: ClusterState, _unused?: undefined): readonly Finding[] {
   const state = withoutFormerLearners(reported);
   if (viewsIn(state).length === 0) return [{ kind: "noMember" }];
   const alarms = state.alarms.map(
@@ -99,12 +94,15 @@ export function findingsIn(reported: ClusterState, status: QuotaUse | undefined)
   const disputed = state.members.filter(({ probe }) => probe.view?.isDisputed === true);
   const twoClusters = twoClustersFindings(state);
   const progress = progressFindings(state);
+  const isFull = alarms.some(({ kind }) => kind === "noSpace");
+  const resources = resourceFindings(state).filter(({ worst }) => !isFull || worst.resource !== "storage-quota");
   return [
     ...twoClusters,
     ...leadershipFindings(state),
     ...(disputed.length > 0 ? [{ kind: "disputed", members: disputed } as const] : divergedFindings(state)),
     ...progress.filter(({ kind }) => isSevere(kind)),
     ...alarms,
+    ...resources.filter(({ isCritical }) => isCritical),
     ...(twoClusters.length > 0 ? [] : strangerFindings(state)),
     ...formerLearners(state).map((member): Finding => ({ kind: "notMember", member })),
     ...state.members.flatMap((member) => memberFindings(state, member)),
@@ -113,7 +111,9 @@ export function findingsIn(reported: ClusterState, status: QuotaUse | undefined)
     ...clockFindings(state),
     ...heldCopyFindings(state),
     ...joinMismatchFindings(state),
-    ...resourceFindings(state, status),
+    ...resources.filter(({ isCritical }) => !isCritical),
+    ...settingsFindings(state),
+    ...latencyFindings(state),
     ...backupFindings(state),
   ];
 }
@@ -159,14 +159,8 @@ function memberFindings(state: ClusterState, member: ReportedMember): readonly F
   return findings;
 }
 
-function resourceFindings(state: ClusterState, status: QuotaUse | undefined): readonly Finding[] {
-  const { alarms, lastHour, members, servedBy } = state;
+function latencyFindings({ lastHour }: ClusterState): readonly Finding[] {
   const findings: Finding[] = [];
-  const share = status === undefined || status.quotaBytes <= 0 ? 0 : status.sizeBytes / status.quotaBytes;
-  const isFull = alarms.some(({ kind }) => kind === "NOSPACE");
-  // A replica's quota refuses no write.
-  const isReplica = members.some(({ id, probe }) => id === servedBy && probe.view?.replica !== undefined);
-  if (share >= quotaShareMax && !isFull && !isReplica) findings.push({ kind: "nearQuota", share });
   const sync = median(lastHour?.logSync ?? []);
   if (sync > syncSecondsMax) findings.push({ kind: "slowDisk", seconds: sync });
   const delay = Math.max(0, ...recent(lastHour?.loopDelay ?? []));

@@ -6,6 +6,8 @@ import type { Disagreement } from "./disagreements.js";
 import { type Finding, quorumOf } from "./findings.js";
 import { formatId, formatMoment } from "./format.js";
 import type { ProgressFinding } from "./progress.js";
+import { resourceSentence } from "./resources.js";
+import { settingsSentence } from "./settings.js";
 import { lastLeaderOf, nameOfId } from "./topology.js";
 import type { DiagnosisWords } from "./words.js";
 
@@ -48,8 +50,10 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
       return words.foundUnresponsive(name, finding.witnesses.map(nameOf).join(", "));
     case "disconnected":
       return words.foundDisconnected(name, nameOf(finding.peer));
-    case "nearQuota":
-      return words.foundNearQuota(`${Math.round(finding.share * 100)}%`);
+    case "resource":
+      return resourceSentence(finding, words.resourceTexts);
+    case "settingsDiffer":
+      return settingsSentence(finding, words.resourceTexts);
     case "behind":
       return words.foundBehind(name, String(finding.entries));
     case "replicaLagging":

@@ -9,6 +9,7 @@ import { Diagnosis } from "./diagnosis.js";
 import { HourCharts } from "./hour-charts.js";
 import { Maintenance, useMayAdminister } from "./maintenance.js";
 import { MembersTable } from "./members-table.js";
+import { Resources } from "./resources.js";
 import { Space } from "./space.js";
 
 export function ClusterPage(): JSX.Element {
@@ -19,6 +20,7 @@ export function ClusterPage(): JSX.Element {
       <Diagnosis />
       {cluster !== undefined && <MembersTable state={cluster} />}
       {cluster !== undefined && <AutoMembership state={cluster} />}
+      {cluster !== undefined && <Resources state={cluster} />}
       {status !== undefined && status.quotaBytes > 0 && <Space status={status} />}
       {cluster !== undefined && <Backups state={cluster} />}
       {cluster !== undefined && <HourCharts state={cluster} />}

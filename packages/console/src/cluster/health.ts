@@ -52,7 +52,7 @@ export class Health {
     const update = (part: Partial<HealthState>): void => {
       if (poll !== this.#pollCount) return;
       const next = { ...this.state.value, ...part, isOutdated: false };
-      const findings = next.cluster === undefined ? [] : findingsIn(next.cluster, next.status);
+      const findings = next.cluster === undefined ? [] : findingsIn(next.cluster);
       this.state.value = { ...next, findings };
     };
     let report: ClusterReport | undefined;

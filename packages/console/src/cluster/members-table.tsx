@@ -1,12 +1,12 @@
 /** Every member as it sees itself: its role, its connections, and how far its log goes. */
 
 import type { ClusterState, ReportedMember } from "@etcd-ts/api/internal";
-import { formatMoment, highestCommit, isUp, leaderOf } from "@etcd-ts/api/internal";
+import { formatMoment, highestCommit, isUp, leaderOf, uptimeOf } from "@etcd-ts/api/internal";
 import { formatBuild } from "@etcd-ts/api/internal/build";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useCell } from "../basics/cell.js";
-import { formatId, formatNumber } from "../basics/format.js";
+import { formatId, formatNumber, formatSeconds } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
 import { Icon } from "../parts/icon.js";
 import { Table } from "../parts/table.js";
@@ -37,7 +37,7 @@ export function MembersTable({ state }: { readonly state: ClusterState }): JSX.E
   const hasOthers = members.length > 1;
   const columns = [
     ...[words.member, words.role, ...(hasOthers ? [words.connections] : [])],
-    ...[words.term, words.committedIndex, words.behindLeader, words.version, words.address],
+    ...[words.term, words.committedIndex, words.behindLeader, words.uptime, words.version, words.address],
   ];
   const TaskDialog = task === undefined || task.kind === "add" ? undefined : dialogs[task.kind];
   return (
@@ -99,6 +99,7 @@ function MemberCells({ member, state }: RowProps): JSX.Element {
   const number = (value: number | undefined): string => (value === undefined ? "–" : formatNumber(value, language));
   const role = roleOf({ member, state });
   const hasOthers = state.members.length > 1;
+  const uptime = uptimeOf(probe.view, Date.now());
   const isStale = probe.view === undefined && lastView !== undefined;
   return (
     <>
@@ -128,6 +129,7 @@ function MemberCells({ member, state }: RowProps): JSX.Element {
         {isStale && <span class="hint"> {words.lastSeen}</span>}
       </td>
       <td data-label={words.behindLeader}>{number(probe.view && highestCommit(state) - probe.view.appliedIndex)}</td>
+      <td data-label={words.uptime}>{uptime === undefined ? "–" : formatSeconds(uptime, language)}</td>
       <td data-label={words.version}>
         {lastView?.version || "–"}
         {lastView?.build && <div class="hint">etcd-ts {formatBuild(lastView.build)}</div>}

@@ -1,21 +1,18 @@
-/** Reads the certificates that the members present and the one that etcdctl presents. */
+/** Reads the certificates that no member reports: etcdctl's own, and those of Go etcd, of earlier releases and of proxies. */
 
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import type { TLSSocket } from "node:tls";
-import { nameOf } from "@etcd-ts/api/internal";
+import { nameOf, usesIn, type ValidityPeriod } from "@etcd-ts/api/internal";
 import { clientTlsSource, dial, inForeground, ZonedUrl } from "@etcd-ts/grpc/internal";
 import type { Connected } from "../context.js";
 import { httpUrlOf } from "./endpoint-probe.js";
 import type { Survey } from "./survey.js";
 
-export interface Validity {
+export interface Validity extends ValidityPeriod {
   /** Whose it is, as the subject of a sentence. */
   readonly owner: string;
-  /** Unix time in milliseconds. */
-  readonly fromMs: number;
-  readonly toMs: number;
 }
 
 const urlsMax = 64;
@@ -28,8 +25,11 @@ export async function readCertificates({ state, given }: Survey, connected: Conn
     if (url?.protocol === "https:") owners.set(url.origin, owner);
   };
   for (const { endpoint } of given) add(endpoint, `The certificate at ${endpoint}`);
+  const reported = usesIn(state);
   for (const member of state.members) {
     for (const url of member.clientUrls) add(url, `The server certificate of ${nameOf(member)}`);
+    // A peer port logs every client that it refuses.
+    if (reported.some((use) => use.member === member && use.resource === "peer-certificate")) continue;
     for (const url of member.peerUrls) add(url, `The peer certificate of ${nameOf(member)}`);
   }
   const presented = await Promise.all(
@@ -43,7 +43,12 @@ export async function readCertificates({ state, given }: Survey, connected: Conn
   // During a rotation the file holds the old authority beside the new one.
   const authorities = certificatesIn(ca).map((each) => validityOf("The authority of --cacert", each));
   return [
-    ...presented.flat(),
+    ...presented
+      .flat()
+      .filter(
+        ({ toMs }) =>
+          !reported.some(({ resource, limit }) => resource === "server-certificate" && limit * 1000 === toMs),
+      ),
     ...own.map((each) => validityOf("The certificate of --cert", each)),
     ...authorities.sort((a, b) => b.toMs - a.toMs).slice(0, 1),
   ];

@@ -1,8 +1,9 @@
-import { diagnosisWords } from "@etcd-ts/api/internal";
+import { diagnosisWords, resourcesIn } from "@etcd-ts/api/internal";
 import { expect, test } from "vitest";
-import { checkCertificates, checkMetrics, checkVersions } from "./condition.js";
+import { checkMetrics, checkVersions } from "./condition.js";
 import { commandLineIn } from "./endpoint-probe.js";
 import { diagnosisText } from "./output.js";
+import { checkCertificates } from "./resources.js";
 
 const day = 86_400;
 const now = 100 * day;
@@ -18,6 +19,7 @@ function severityOf(check, values, words = [], backup = undefined) {
   const members = [member("m1")];
   members[0].probe.view.backup = backup;
   const metrics = Object.entries(values).map(([name, value]) => `${name} ${value}\n`);
+  members[0].probe.view.resources = resourcesIn(metrics.join(""));
   const context = { state: { members, alarms: [] }, words: diagnosisWords, revision: 5, isAuthEnabled: false };
   return checkMetrics([{ member: members[0], metrics: metrics.join(""), arguments: words }], context, now * 1000)
     .flatMap((each) => (each.check === check ? each.severity : []))
@@ -47,11 +49,13 @@ test.each([
   ["disk", syncs(980, 1000), "warning"],
   ["disk", syncs(9, 10), "unknown"],
   ["disk", syncs(0, 0), "unknown"],
+  ["disk", { ...syncs(995, 1000), 'etcd_ts_resource_state{resource="data-disk-bytes"}': 0 }, "ok"],
+  ["disk", { ...syncs(995, 1000), 'etcd_ts_resource_state{resource="data-disk-bytes"}': 1 }, "warning"],
   // Only Go etcd counts free pages.
   ["quota", sizes, "warning"],
   ["quota", { ...sizes, etcd_ts_quarantined: 0 }, "ok"],
   ["quota", { ...sizes, etcd_ts_memory_quota_bytes: 100, etcd_ts_memory_quota_used_bytes: 70 }, "ok"],
-  ["quota", { ...sizes, etcd_ts_memory_quota_bytes: 100, etcd_ts_memory_quota_used_bytes: 90 }, "ok warning"],
+  ["quota", { ...sizes, etcd_ts_memory_quota_bytes: 100, etcd_ts_memory_quota_used_bytes: 90 }, "warning"],
   ["compaction", history(-1, 100), "warning"],
   ["compaction", history(-1, 100, 45_000), "ok"],
   ["compaction", history(5, 0.5), "ok"],
@@ -80,7 +84,8 @@ test.each([
   [-90, -1, "critical"],
   [1, 90, "critical"],
 ])("a certificate for the days %d to %d is %s", (from, to, expected) => {
-  const results = checkCertificates([{ owner: "It", fromMs: from * day * 1000, toMs: to * day * 1000 }], 0);
+  const seen = { owner: "It", fromMs: (now + from * day) * 1000, toMs: (now + to * day) * 1000 };
+  const results = checkCertificates([seen], { state: { members: [] }, words: diagnosisWords }, now * 1000);
   expect(results.map(({ severity }) => severity)).toEqual([expected]);
 });
 

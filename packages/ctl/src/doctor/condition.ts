@@ -1,21 +1,20 @@
-/** The checks for what will become a problem: disk latency, quota, memory, compaction, certificates, backups and versions. */
+/** The checks for what will become a problem: disks, quotas, connections, settings, compaction, backups and versions. */
 
 import {
   etcdctl,
   formatMoment,
   type MemberView,
   nameOf,
-  quotaShareMax,
   type RemedyContext,
   type ReportedMember,
-  remedyFor,
+  resourceFindings,
   shellWord,
   syncSecondsMax,
 } from "@etcd-ts/api/internal";
 import { formatBuild } from "@etcd-ts/api/internal/build";
 import { formatDuration, humanBytes } from "@etcd-ts/cli";
-import type { Validity } from "./certificates.js";
 import { gauge, quantileBucket } from "./metric-values.js";
+import { checkResources, checkSettings } from "./resources.js";
 import { type CheckResult, result } from "./result.js";
 
 /** A member whose metrics could be read. */
@@ -30,7 +29,6 @@ const dayMs = 86_400_000;
 const syncsMin = 100;
 const oldRevisionsMax = 10_000;
 const freeBytesMax = 100 << 20;
-const certificateWarningMs = 30 * dayMs;
 /** A daily backup may be an hour late. */
 const backupAgeMsMax = dayMs + 3_600_000;
 /** Changes are shipped every second. The critical lag is that of the chart's alert. */
@@ -41,24 +39,34 @@ export function checkMetrics(all: readonly Measured[], context: RemedyContext, n
   // A replica raises no alarm and starts no compaction.
   const deciding = all.filter(({ member }) => member.probe.view?.replica === undefined);
   const checks = {
-    disk: checkDisk(all),
-    quota: [...checkQuota(deciding, context), ...deciding.flatMap(checkMemory)],
+    disk: checkDisk(all, context),
+    quota: checkQuota(deciding, context),
     compaction: checkCompaction(deciding, context, nowMs),
     backup: checkBackup(all, context.state.members, nowMs),
   };
   const unmeasured = context.state.members
     .filter((member) => member.probe.kind === "responded" && !all.some((each) => each.member === member))
     .map(nameOf);
-  const message = `The metrics of ${unmeasured.join(", ")} cannot be read from here, so the checks below leave them out.`;
+  const message = `The metrics of ${unmeasured.join(", ")} cannot be read from here, so some checks below leave them out.`;
   return [
     ...(unmeasured.length === 0 ? [] : [result("metrics", "unknown", message)]),
     ...Object.entries(checks).flatMap(([name, results]) =>
       results.length > 0 ? results : [result(name, "unknown", "No member reports it.")],
     ),
+    ...checkResources("connections", context),
+    ...checkSettings(context),
   ];
 }
 
-function checkDisk(all: readonly Measured[]): readonly CheckResult[] {
+/** It is `ok` only if both the space and the latency are. */
+function checkDisk(all: readonly Measured[], context: RemedyContext): readonly CheckResult[] {
+  const results = [...checkResources("disk", context), ...checkLatency(all)];
+  const problems = results.filter(({ severity }) => severity !== "ok");
+  if (problems.length > 0 || results.length === 0) return problems;
+  return [result("disk", "ok", results.map(({ message }) => message).join(" "))];
+}
+
+function checkLatency(all: readonly Measured[]): readonly CheckResult[] {
   const latencies = all.flatMap(({ member, metrics }) => {
     const bucket = quantileBucket(metrics, "etcd_disk_wal_fsync_duration_seconds", 0.99);
     return bucket === undefined ? [] : [{ name: nameOf(member), ...bucket }];
@@ -83,51 +91,22 @@ function checkDisk(all: readonly Measured[]): readonly CheckResult[] {
 }
 
 function checkQuota(all: readonly Measured[], context: RemedyContext): readonly CheckResult[] {
-  const sizes = all.flatMap(({ member, metrics }) => {
-    const quota = gauge(metrics, "etcd_server_quota_backend_bytes") ?? 0;
-    const size = gauge(metrics, "etcd_mvcc_db_total_size_in_bytes") ?? 0;
-    const inUse = gauge(metrics, "etcd_mvcc_db_total_size_in_use_in_bytes") ?? size;
-    // Go etcd counts free pages towards the quota.
-    const counted = isEtcdTs(metrics) ? inUse : size;
-    return size === 0 ? [] : [{ member, quota, size, inUse, counted, share: quota > 0 ? counted / quota : 0 }];
-  });
-  const [fullest] = sizes.sort((a, b) => b.share - a.share);
-  if (fullest === undefined) return [];
-  const { member, quota, counted, share } = fullest;
-  const use = quota > 0 ? `, ${Math.round(share * 100)}% of its quota of ${humanBytes(quota)}` : " and has no quota";
-  const message = `The database of ${nameOf(member)} takes ${humanBytes(counted)}${use}.`;
-  if (share >= quotaShareMax) {
-    const hasAlarm = context.state.alarms.some(({ kind }) => kind === "NOSPACE");
-    return [result("quota", "warning", message, ...(hasAlarm ? [] : remedyFor({ kind: "nearQuota", share }, context)))];
-  }
-  const fragmented = sizes.filter(({ size, inUse }) => size - inUse > Math.max(freeBytesMax, inUse));
-  return [
-    result("quota", "ok", message),
-    ...fragmented.map(({ member, size, inUse }) => {
-      const command = `${context.tools?.etcdctl(shellWord(member.clientUrls[0] ?? ""))} --command-timeout=10m defrag`;
-      const step = { text: "Defragment it. A Go member serves no requests meanwhile.", commands: [command] };
-      return result(
-        "quota",
-        "warning",
-        `${nameOf(member)} uses only ${humanBytes(inUse)} of its database of ${humanBytes(size)}.`,
-        step,
-      );
-    }),
-  ];
+  const results = checkResources("quota", context);
+  const hasNoQuota = all.some(({ member }) => member.probe.view?.settings?.["quota-backend-bytes"] === "none");
+  // The steps for a full database include a defragmentation.
+  if (resourceFindings(context.state).some(({ worst }) => worst.resource === "storage-quota")) return results;
+  const use = results.length === 0 && hasNoQuota ? [result("quota", "ok", "There is no storage quota.")] : results;
+  return [...use, ...all.flatMap((each) => checkFreePages(each, context))];
 }
 
-/** A member at its memory quota raises the same alarm as one whose database is full. */
-function checkMemory({ member, metrics }: Measured): readonly CheckResult[] {
-  const quota = gauge(metrics, "etcd_ts_memory_quota_bytes") ?? 0;
-  const used = gauge(metrics, "etcd_ts_memory_quota_used_bytes") ?? 0;
-  if (quota === 0 || used < quota * quotaShareMax) return [];
-  const share = `${Math.round((100 * used) / quota)}% of its memory quota of ${humanBytes(quota)}`;
-  const text =
-    "At that quota it raises NOSPACE, and --quota-backend-bytes does not help. Give all members more memory " +
-    "(the container's limit, or --memory-limit-bytes), or delete keys and compact.";
-  return [
-    result("quota", "warning", `The keys and leases of ${nameOf(member)} take ${share}.`, { text, commands: [] }),
-  ];
+function checkFreePages({ member, metrics }: Measured, context: RemedyContext): readonly CheckResult[] {
+  const size = gauge(metrics, "etcd_mvcc_db_total_size_in_bytes") ?? 0;
+  const inUse = gauge(metrics, "etcd_mvcc_db_total_size_in_use_in_bytes") ?? size;
+  if (size - inUse <= Math.max(freeBytesMax, inUse)) return [];
+  const command = `${context.tools?.etcdctl(shellWord(member.clientUrls[0] ?? ""))} --command-timeout=10m defrag`;
+  const step = { text: "Defragment it. A Go member serves no requests meanwhile.", commands: [command] };
+  const message = `${nameOf(member)} uses only ${humanBytes(inUse)} of its database of ${humanBytes(size)}.`;
+  return [result("quota", "warning", message, step)];
 }
 
 function checkCompaction(all: readonly Measured[], context: RemedyContext, nowMs: number): readonly CheckResult[] {
@@ -226,24 +205,6 @@ function warnOfUncheckedHistory(member: ReportedMember): CheckResult {
 
 function takesBackups({ probe: { view } }: ReportedMember): boolean {
   return view?.backup !== undefined && (view.backup.kind === "scheduled" || view.leader === view.id);
-}
-
-export function checkCertificates(certificates: readonly Validity[], nowMs: number): readonly CheckResult[] {
-  const date = (ms: number): string => new Date(ms).toISOString().replace(".000", "");
-  const step = {
-    text: "Write a new certificate and key over the old files. Members use them without a restart.",
-    commands: [],
-  };
-  const problems = certificates.flatMap(({ owner, fromMs, toMs }) => {
-    if (toMs < nowMs) return [result("certificates", "critical", `${owner} expired at ${date(toMs)}.`, step)];
-    if (fromMs > nowMs) return [result("certificates", "critical", `${owner} is not valid before ${date(fromMs)}.`)];
-    // Short-lived certificates are usually renewed when a third of their time is left.
-    const isNear = toMs - nowMs < Math.min(certificateWarningMs, (toMs - fromMs) / 5);
-    return isNear ? [result("certificates", "warning", `${owner} expires at ${date(toMs)}.`, step)] : [];
-  });
-  if (problems.length > 0 || certificates.length === 0) return problems;
-  const first = Math.min(...certificates.map(({ toMs }) => toMs));
-  return [result("certificates", "ok", `The first of ${certificates.length} certificates expires at ${date(first)}.`)];
 }
 
 /** Go etcd and releases before 1.0 report no build, so only their version of etcd is compared. */

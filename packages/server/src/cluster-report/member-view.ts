@@ -44,6 +44,9 @@ export function trackMemberView(member: Member): () => MemberView {
       backup: backupView(member),
       autoMembership: member.autoMembership?.(),
       progress: member.progress?.(),
+      resources: member.metrics.resources(),
+      settings: member.metrics.settings,
+      uptimeSeconds: member.metrics.uptimeSeconds(),
       connected: peers.filter(({ id }) => isActive(id)).map(({ id }) => String(id)),
       alarms: member.alarms.get(AlarmType.NONE).map(({ memberId, alarm }) => ({
         memberId: String(memberId),

@@ -8,9 +8,11 @@ import { type ClientAccess, ClientPorts } from "./client-ports.js";
 import type { MemberBackup } from "./continuous-backup.js";
 import { serveWhileLeaderless } from "./leaderless-ports.js";
 import { recoveryAccess } from "./recovery-access.js";
+import { resourceMeter, type TlsInUse } from "./resource-rows.js";
 
 export interface ClientSideParts {
   readonly access: ClientAccess;
+  readonly tlsInUse: TlsInUse;
   readonly backup: MemberBackup | undefined;
   reopen(): void;
 }
@@ -21,7 +23,7 @@ export class ClientSide {
   #closeLeaderless: ((graceMs: number) => Promise<void>) | undefined;
   #graceMs: number;
 
-  constructor(env: Env, config: MemberConfig, member: Member, { access, backup, reopen }: ClientSideParts) {
+  constructor(env: Env, config: MemberConfig, member: Member, { access, tlsInUse, backup, reopen }: ClientSideParts) {
     this.#graceMs = requestTimeoutMs(config);
     const adminRoute = recoveryAccess(env, config, member, {
       auditLines: access.auditLines,
@@ -34,6 +36,9 @@ export class ClientSide {
     });
     const withRoute = { ...access, adminRoute };
     this.#ports = new ClientPorts(env, config, member, withRoute);
+    member.metrics.resources = resourceMeter(env, config, member, { tls: tlsInUse, connections: () => ({}) });
+    const startedMs = env.clock.now();
+    member.metrics.uptimeSeconds = () => Math.floor((env.clock.now() - startedMs) / 1000);
     this.#serveWhileLeaderless = () => serveWhileLeaderless(env, config, member, withRoute);
   }
 

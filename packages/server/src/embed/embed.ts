@@ -1,5 +1,6 @@
 /** A member with its listeners, in this process: what `etcd` runs and what a program embeds (`embedded.ts`). */
 
+import { settingsOf } from "@etcd-ts/api/internal";
 import { flushResponses, StatusCode, type TlsSource } from "@etcd-ts/grpc";
 import type { MemberUrl } from "@etcd-ts/store";
 import { CrashCounter } from "../bootstrap/crash-counter.js";
@@ -24,7 +25,7 @@ import { createNetwork, type PeerTls } from "../platform/network/peer-http.js";
 import { bindPorts, type MemberPorts } from "../platform/network/ports.js";
 import { processFacts } from "../platform/process/process-facts.js";
 import { withSelfSigned } from "../platform/security/self-signed.js";
-import { peerTls, serverTls } from "../platform/security/tls.js";
+import { contentsOf, peerTls, serverTls } from "../platform/security/tls.js";
 import { plainStatusOf } from "../refusal.js";
 import { requestTimeoutMs } from "../request-timeout.js";
 import { memoryConfig, memoryEnv } from "../storage/memory/memory-env.js";
@@ -40,6 +41,7 @@ import { type EntryOptions, enterCluster } from "./enter-cluster.js";
 import { enableAuthentication, readRootPassword } from "./initial-root.js";
 import { MemberEnd } from "./member-end.js";
 import { type Opening, Reopener } from "./reopener.js";
+import type { TlsInUse } from "./resource-rows.js";
 import { serveWaitingProbes } from "./waiting-probes.js";
 
 /** A member that runs in this process. */
@@ -118,7 +120,7 @@ async function runMember(
   options: StartOptions,
   opening: Opening,
 ): Promise<Omit<Etcd, "close">> {
-  const { world, config, access } = surroundings;
+  const { world, config, access, tlsInUse } = surroundings;
   let closeParts = (): Promise<void> => access.ports.close();
   const close = once(() => closeParts().finally(() => access.auditLines?.close()));
   const end = new MemberEnd(world, { onFailure: options.onFailure, walDir: config.walDir, close });
@@ -142,7 +144,7 @@ async function runMember(
       await crashes.ended().finally(() => assembled.lock.release());
     };
     options.onOpened?.(assembled);
-    const clients = new ClientSide(env, config, member, { access, backup, reopen: opening.reopen });
+    const clients = new ClientSide(env, config, member, { access, tlsInUse, backup, reopen: opening.reopen });
     const tasks = backgroundTasks(env, config, member);
     closeParts = async () => {
       end.expect();
@@ -266,6 +268,7 @@ interface Surroundings {
   readonly world: Env;
   readonly config: MemberConfig;
   readonly access: ClientAccess;
+  readonly tlsInUse: TlsInUse;
   readonly rootPassword: string | undefined;
 }
 
@@ -282,13 +285,20 @@ async function worldOf(given: MemberConfig, env: GivenEnv): Promise<Surroundings
   const ports = await bindPorts(givenNetwork === undefined ? certified : { ...certified, listenPeerUrls: [] });
   try {
     const config = await withDiscoveredCluster(platform, certified);
-    const network = givenNetwork ?? createNetwork(readPeerTls(config, platform), undefined, ports.peers);
+    const peers = givenNetwork === undefined ? readPeerTls(config, platform) : undefined;
+    const network = givenNetwork ?? createNetwork(peers, undefined, ports.peers);
     const world: Env = { ...platform, network };
     const tls = readClientTls(config, ports);
     const auditLines = given.auditLog === "" ? undefined : openAuditWriter(given.auditLog, world.logger);
     const access = { ports, tls, auditLines };
-    if (!given.memory) return { world, config, access, rootPassword };
-    return { world: memoryEnv(world), config: memoryConfig(world, config), access, rootPassword };
+    const tlsInUse = {
+      server: tls,
+      peerServer: peers?.server,
+      peerClient: peers && (() => contentsOf(peers.client())),
+    };
+    const common = { access, tlsInUse, rootPassword };
+    if (!given.memory) return { ...common, world, config };
+    return { ...common, world: memoryEnv(world), config: memoryConfig(world, config) };
   } catch (error) {
     await ports.close();
     throw error;
@@ -335,6 +345,7 @@ async function takePart(env: Env, assembled: AssembledMember, config: MemberConf
 function createMetrics(config: MemberConfig): MemberMetrics {
   const metrics = new MemberMetrics({ extensive: config.extensiveMetrics });
   metrics.autoCompactionEnabled = config.autoCompaction.kind === "off" ? 0 : 1;
+  metrics.settings = settingsOf({ ...config, quotaBytes: config.quotaBackendBytes });
   metrics.runtimeVersion = processFacts.runtimeVersion;
   for (const [name, { stage }] of Object.entries(featureGateTable)) {
     metrics.featureEnabled.with(name, stage).value = config.featureGates[name as FeatureGate] ? 1 : 0;

@@ -4,6 +4,7 @@
  */
 
 import { grpcCodeNames } from "@etcd-ts/api";
+import { type ResourceUse, resourceStates } from "@etcd-ts/api/internal";
 import { build } from "@etcd-ts/api/internal/build";
 import type { Histogram } from "./histogram.js";
 import type { LabelledHistograms, LabelledNumbers, LabelValues } from "./labelled.js";
@@ -48,6 +49,19 @@ function counters(name: string, labels: readonly string[], help: string, read: R
 function gauges(name: string, labels: readonly string[], help: string, read: ReadNumbers): Family {
   return { ...counters(name, labels, help, read), type: "gauge" };
 }
+
+function resourceGauges(name: string, help: string, read: (use: ResourceUse) => number): Family {
+  const series = (use: ResourceUse): Series => ({ labels: [use.resource], value: read(use) });
+  return { name, type: "gauge", help, labels: ["resource"], read: (metrics) => metrics.resources().map(series) };
+}
+
+const settingInfo: Family = {
+  name: "etcd_ts_setting_info",
+  type: "gauge",
+  help: "The settings that should be the same on all members.",
+  labels: ["flag", "value"],
+  read: ({ settings }) => Object.entries(settings).map((labels) => ({ labels, value: 1 })),
+};
 
 type ReadHistograms = (metrics: MemberMetrics) => LabelledHistograms;
 
@@ -336,6 +350,28 @@ export const families: readonly Family[] = [
     "Connections refused at the connection limit, or at the limit for one address.",
     (m) => m.connectionsRefused,
   ),
+  resourceGauges(
+    "etcd_ts_resource_state",
+    "Whether a resource, such as disk space, connections or a certificate, is sufficient (0), low (1) or exhausted (2).",
+    ({ state }) => resourceStates.indexOf(state),
+  ),
+  resourceGauges(
+    "etcd_ts_resource_used",
+    "What is used of a resource. For a certificate it is the Unix time.",
+    ({ used }) => used,
+  ),
+  resourceGauges(
+    "etcd_ts_resource_limit",
+    "The limit of a resource. For a certificate it is the Unix time of its expiry, or 0 before it is valid.",
+    ({ limit }) => limit,
+  ),
+  resourceGauges(
+    "etcd_ts_resource_needed",
+    "A resource is low when no more than this is left of it.",
+    ({ needed }) => needed,
+  ),
+  gauge("etcd_ts_uptime_seconds", "Time since the member opened its data.", (m) => m.uptimeSeconds()),
+  settingInfo,
   gauge("etcd_ts_max_learners", "The value of --max-learners.", (m) => m.maxLearners),
   gauge("etcd_ts_is_replica", "Whether this member is a learner that was started with --replica.", (m) => m.isReplica),
   gauge(

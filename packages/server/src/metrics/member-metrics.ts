@@ -7,7 +7,7 @@
  */
 
 import { allMethods } from "@etcd-ts/api";
-import type { BackupView } from "@etcd-ts/api/internal";
+import type { BackupView, ResourceUse, Settings } from "@etcd-ts/api/internal";
 import { exponentialBounds, Histogram } from "./histogram.js";
 import { LabelledHistograms, LabelledNumbers } from "./labelled.js";
 import { QueueMetrics } from "./queue-metrics.js";
@@ -90,6 +90,13 @@ export class MemberMetrics {
 
   /** @internal For doctor and the console. It is no series, because anybody can choose its ids. */
   readonly strangers: StrangerCounts = new StrangerCounts();
+
+  /** @internal The member's rows of the table of resources. */
+  resources: () => readonly ResourceUse[] = () => [];
+  /** @internal */
+  uptimeSeconds: () => number = () => 0;
+  /** @internal */
+  settings: Settings = {};
 
   /** `with(quota, resource)`, and for violations `with(quota, mode)`. */
   quotas: Readonly<Record<"used" | "limits" | "violations", LabelledNumbers>> = {

@@ -3,7 +3,7 @@
  * prom-client's. Source: prometheus client_golang process_collector.go, etcd server/etcdserver/metrics.go.
  */
 
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, statSync } from "node:fs";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import type { Counter, Gauge, Registry } from "prom-client";
 
@@ -70,6 +70,8 @@ export function fileDescriptorLimit(): number {
   return Number(/^Max open files\s+(\d+)/m.exec(readProc("/proc/self/limits"))?.[1] ?? 0);
 }
 
+const limitAtStart = fileDescriptorLimit();
+
 /** Bytes, by the names of Go's runtime.MemStats where they have a counterpart. */
 export function memoryFacts(): Readonly<Record<string, number>> {
   const { rss, heapTotal, heapUsed, external, arrayBuffers } = process.memoryUsage();
@@ -133,11 +135,13 @@ function waitedFor(): number {
   return process.getActiveResourcesInfo().length;
 }
 
-function openFiles(): number {
+/** It is 0 where the system does not tell. */
+export function openFiles(): number {
   try {
-    return readdirSync("/proc/self/fd").length;
-  } catch {
-    return 0; // Not Linux.
+    // Since Linux 6.2 the size is the count. Listing the directory takes longer, and needs a free descriptor.
+    return statSync("/proc/self/fd").size || readdirSync("/proc/self/fd").length;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "EMFILE" ? limitAtStart : 0;
   }
 }
 

@@ -214,10 +214,25 @@ function describe(leaf: Certificate): ShownCertificate {
   };
 }
 
+/** What the settings of outgoing connections were made from. */
+const dialContents = new WeakMap<DialTls, SecureContextOptions>();
+
+export function contentsOf(tls: DialTls): SecureContextOptions {
+  return dialContents.get(tls) ?? {};
+}
+
 function clientTls(files: TlsFiles, config: MemberConfig): () => DialTls {
   const own =
     files.clientCertFile === "" ? files : { ...files, certFile: files.clientCertFile, keyFile: files.clientKeyFile };
-  return fromFiles(own, config, (context) => ({
+  return fromFiles(own, config, (context) => {
+    const tls = dialTls(files, context);
+    dialContents.set(tls, context);
+    return tls;
+  });
+}
+
+function dialTls(files: TlsFiles, context: SecureContextOptions): DialTls {
+  return {
     ...clientContexts(context),
     // With auto TLS the peers' certificates are self-signed too.
     rejectUnauthorized: !files.isSelfSigned,
@@ -227,7 +242,7 @@ function clientTls(files: TlsFiles, config: MemberConfig): () => DialTls {
       const error = disallowed(describe(certificate), files);
       return error === undefined ? undefined : new Error(error);
     },
-  }));
+  };
 }
 
 /** Both roles of a member among its peers; undefined when no certificate is configured. */

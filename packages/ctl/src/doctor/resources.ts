@@ -1,0 +1,79 @@
+/** The checks that come from the members' table of resources, and the check of the settings that must not differ. */
+
+import {
+  byUrgency,
+  certificateUse,
+  describeUse,
+  describeValidity,
+  formatDate,
+  groupOf,
+  type RemedyContext,
+  type Resource,
+  remedyFor,
+  resourceFindings,
+  sentence,
+  settingsFindings,
+  usesIn,
+} from "@etcd-ts/api/internal";
+import type { Validity } from "./certificates.js";
+import { type CheckResult, result } from "./result.js";
+
+type Check = ReturnType<typeof groupOf>["check"];
+
+/** If none of these runs out, the check shows the one that is nearest to it. */
+const shownWhenOk: Readonly<Record<Exclude<Check, "certificates">, readonly Resource[]>> = {
+  disk: ["data-disk-bytes", "wal-disk-bytes"],
+  quota: ["storage-quota"],
+  connections: ["client-connections"],
+};
+
+/** Returns nothing if no member has a row for the check. */
+export function checkResources(check: keyof typeof shownWhenOk, context: RemedyContext): readonly CheckResult[] {
+  const problems = problemsOf(check, context);
+  const [nearest] = usesIn(context.state)
+    .filter(({ resource }) => shownWhenOk[check].includes(resource))
+    .sort(byUrgency);
+  return problems.length > 0 || nearest === undefined
+    ? problems
+    : [result(check, "ok", describeUse(nearest, context.words.resourceTexts))];
+}
+
+function problemsOf(check: Check, context: RemedyContext): readonly CheckResult[] {
+  const { state, words } = context;
+  return resourceFindings(state)
+    .filter(({ worst }) => groupOf(worst.resource).check === check)
+    .map((finding) => {
+      const severity = finding.isCritical ? "critical" : "warning";
+      return result(check, severity, sentence(finding, state, words), ...remedyFor(finding, context));
+    });
+}
+
+/** `seen` are the certificates that doctor has read itself, and that no member reports. */
+export function checkCertificates(
+  seen: readonly Validity[],
+  context: RemedyContext,
+  nowMs: number,
+): readonly CheckResult[] {
+  const { state } = context;
+  const words = context.words.resourceTexts;
+  const own = seen.map((each) => ({ ...certificateUse("server-certificate", each, nowMs), owner: each.owner }));
+  const problems = [
+    ...problemsOf("certificates", context),
+    ...own.flatMap((use) => {
+      if (use.state === "ok") return [];
+      const step = { text: use.limit === 0 ? words.checkValidity : words.resourceRemedies.certificate, commands: [] };
+      const severity = use.state === "low" ? "warning" : "critical";
+      return result("certificates", severity, describeValidity(use.owner, use, words), step);
+    }),
+  ];
+  const all = [...usesIn(state).filter(({ resource }) => groupOf(resource).check === "certificates"), ...own];
+  if (problems.length > 0 || all.length === 0) return problems;
+  const first = formatDate(Math.min(...all.map(({ limit }) => limit)));
+  return [result("certificates", "ok", `The first of ${all.length} certificates expires at ${first}.`)];
+}
+
+/** Members that agree get no result. */
+export function checkSettings(context: RemedyContext): readonly CheckResult[] {
+  const { state, words } = context;
+  return settingsFindings(state).map((finding) => result("settings", "warning", sentence(finding, state, words)));
+}
