@@ -8,6 +8,7 @@ import { formatId } from "./format.js";
 import { lacksJoin, leaderCandidate, leaderWithoutJoin } from "./identity.js";
 import { moveLeaderSteps, progressSteps } from "./progress-steps.js";
 import { quorumSteps } from "./recovery.js";
+import { resourceSteps } from "./resources.js";
 import { shellWord } from "./shell.js";
 import { checks, curl, etcdctl, etcdctlFor, memberUrl, type RemedyContext, type Step, variable } from "./steps.js";
 import { hasAutoMembership, isUp } from "./topology.js";
@@ -57,8 +58,8 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
     }
     case "noSpace":
       return [...reclaimSteps(context), { text: steps.disarm, commands: [run("alarm disarm")] }];
-    case "nearQuota":
-      return reclaimSteps(context);
+    case "resource":
+      return resourceSteps(finding, context, reclaimSteps);
     case "disputed":
       return disputeSteps(context);
     case "corrupt":

@@ -1,11 +1,13 @@
 /** The English texts of findings and their remedies. The console adds translations. */
 
 import { salvageWords } from "./damage-advice.js";
+import { type ResourceWords, resourceWords } from "./resource-words.js";
 
 /** Follows each step that gives a member a new data directory. An old log would bring the old state back. */
 const moveLog = "If it has a --wal-dir, move that aside too, before it starts.";
 
 export const diagnosisWords = {
+  resourceTexts: resourceWords as ResourceWords,
   foundNoMember:
     "No endpoint serves /debug/vars and /metrics. Check that the members are running, and check the --endpoints and certificates given to etcd console. Its log has the errors.",
   foundOtherCluster: (member: string, clusterId: string): string =>

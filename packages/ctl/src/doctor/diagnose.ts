@@ -4,7 +4,7 @@ import { diagnosisWords, type RemedyContext, shellWord, viewsIn } from "@etcd-ts
 import type { Connected, Context } from "../context.js";
 import { checkAvailability } from "./availability.js";
 import { readCertificates } from "./certificates.js";
-import { checkCertificates, checkMetrics, checkVersions, type Measured } from "./condition.js";
+import { checkMetrics, checkVersions, type Measured } from "./condition.js";
 import { commandLineIn } from "./endpoint-probe.js";
 import { checkIdentity } from "./identity.js";
 import { gauge } from "./metric-values.js";
@@ -12,6 +12,7 @@ import type { Diagnosis } from "./output.js";
 import { checkPreferredLeader } from "./preferred-leader.js";
 import { checkProgress } from "./progress.js";
 import { checkReplicas } from "./replicas.js";
+import { checkCertificates } from "./resources.js";
 import { type Survey, surveyCluster } from "./survey.js";
 import { watchCluster } from "./watch.js";
 
@@ -48,7 +49,7 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
     ...condition.filter(({ check }) => !availability.some((each) => each.check === check)),
     ...checkPreferredLeader(context),
     ...checkReplicas(state.members, measured),
-    ...checkCertificates(certificates, nowMs),
+    ...checkCertificates(certificates, context, nowMs),
   ];
   const status = (["critical", "warning"] as const).find((level) => results.some(({ severity }) => severity === level));
   return { status: status ?? "healthy", state, results };
