@@ -18,6 +18,7 @@ import { repository } from "../../harness/repository.js";
 
 const autoMembership = "../../../tests/long/auto-membership.test.ts";
 const damagedRows = "../../../tests/long/damaged-rows.test.ts";
+const resources = "../../../tests/e2e/slow/resources.test.ts";
 const quotas = "../../../tests/e2e/quotas.test.ts";
 const repair = "../../../tests/long/repair.test.ts";
 
@@ -46,6 +47,8 @@ const drivenByParts: Readonly<Record<string, readonly [file: string, text: strin
   etcd_ts_data_confirmed: ["../../../tests/long/data-state.test.ts", "etcd_ts_data_confirmed 1"],
   etcd_ts_data_disputed: ["../../../tests/long/data-state.test.ts", "etcd_ts_data_disputed 1"],
   etcd_ts_replica_shortage: ["../../../tests/long/replica.test.ts", 'etcd_ts_replica_shortage{resource="disk"} 1'],
+  etcd_ts_resource_state: [resources, "etcd_ts_resource_state"],
+  etcd_ts_uptime_seconds: [resources, "etcd_ts_uptime_seconds"],
   etcd_ts_quarantined: [damagedRows, "etcd_ts_quarantined 1"],
   etcd_ts_checksum_failures_total: [damagedRows, "etcd_ts_checksum_failures_total [1-9]"],
   etcd_ts_scrubbed_bytes_total: [damagedRows, "etcd_ts_scrubbed_bytes_total [1-9]"],

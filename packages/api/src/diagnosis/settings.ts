@@ -57,5 +57,5 @@ function mayHaveNoQuota(view: MemberView | undefined): boolean {
 
 export function settingsSentence({ flag, groups }: SettingsFinding, words: ResourceWords): string {
   const values = groups.map(({ value, members }) => `${value} (${members.map(nameOf).join(", ")})`).join(", ");
-  return `${words.foundSettingsDiffer(flag, values)} ${words.settingEffects[flag]} ${words.alignSetting}`;
+  return `${words.foundSettingsDiffer(flag, values)} ${words.settingEffects[flag]}`;
 }

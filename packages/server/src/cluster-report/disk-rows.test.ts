@@ -11,6 +11,7 @@ test.each([
   ["a disk of 1 GB that is 90% full", 1000, 100, 0, "ok"],
   ["a small disk with a full WAL", 32, 23, 0, "ok"],
   ["a disk without room for a second database", 3000, 1000, 1000, "low"],
+  ["12 MB on a small disk", 32, 12, 0, "low"],
   ["5.9 MB on a small disk", 64, 5.9, 0, "exhausted"],
   ["5.9 MB on a large disk", 1e6, 5.9, 0, "exhausted"],
 ])("%s", (_, size, free, data, expected) => {

@@ -34,7 +34,8 @@ function needsOf({ database, walBytesMax = 0 }: DiskContents, diskBytes: number)
   // The database refuses a commit that might leave less than `freeBytesMin`, and a few large writes take as much.
   const minimum = database === undefined ? freeBytesMin : 2 * freeBytesMin;
   // The WAL may fill a small disk up to its own reserve again and again, and that is no shortage.
-  const workingBytes = minimum + logReserveBytes(walBytesMax) / 2 + (database?.sizeBytes ?? 0) * copyBytesPerByte;
+  const reserveBytes = Math.max(minimum, logReserveBytes(walBytesMax) / 2);
+  const workingBytes = minimum + reserveBytes + (database?.sizeBytes ?? 0) * copyBytesPerByte;
   const grownBytes = workingBytes + walBytesMax + (database?.growthBytes ?? 0);
   return { minimum, needed: Math.ceil(Math.max(workingBytes, Math.min(grownBytes, diskBytes * growthShareMax))) };
 }

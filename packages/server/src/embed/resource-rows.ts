@@ -87,8 +87,9 @@ function quotasOf({ backend, settings, quotaBytes, isLearner, metrics }: Member)
 
 /** Idle connections may take all but the member's own descriptors without harm, so a share of the limit would say nothing. */
 function fileDescriptors(): Amounts {
-  // Reading the limit takes a descriptor.
-  const limit = fileDescriptorLimit() || processFacts.fileDescriptorLimit;
+  const limit = fileDescriptorLimit();
+  // The limit could be read at the start, so no descriptor is left to read it now.
+  if (limit === 0) return { used: processFacts.fileDescriptorLimit, limit: processFacts.fileDescriptorLimit };
   return { used: openFiles(), limit, ...spareFiles };
 }
 

@@ -70,8 +70,6 @@ export function fileDescriptorLimit(): number {
   return Number(/^Max open files\s+(\d+)/m.exec(readProc("/proc/self/limits"))?.[1] ?? 0);
 }
 
-const limitAtStart = fileDescriptorLimit();
-
 /** Bytes, by the names of Go's runtime.MemStats where they have a counterpart. */
 export function memoryFacts(): Readonly<Record<string, number>> {
   const { rss, heapTotal, heapUsed, external, arrayBuffers } = process.memoryUsage();
@@ -138,10 +136,10 @@ function waitedFor(): number {
 /** It is 0 where the system does not tell. */
 export function openFiles(): number {
   try {
-    // Since Linux 6.2 the size is the count. Listing the directory takes longer, and needs a free descriptor.
+    // Since Linux 6.2 the size is the count. Listing the directory takes long when there are many.
     return statSync("/proc/self/fd").size || readdirSync("/proc/self/fd").length;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === "EMFILE" ? limitAtStart : 0;
+  } catch {
+    return 0; // Not Linux.
   }
 }
 
