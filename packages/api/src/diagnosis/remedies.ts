@@ -60,6 +60,8 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
       return [...reclaimSteps(context), { text: steps.disarm, commands: [run("alarm disarm")] }];
     case "resource":
       return resourceSteps(finding, context, reclaimSteps);
+    case "settingsDiffer":
+      return [{ text: words.resourceTexts.alignSetting, commands: [] }];
     case "disputed":
       return disputeSteps(context);
     case "corrupt":
