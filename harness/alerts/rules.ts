@@ -9,6 +9,8 @@ import type { Series } from "./recording.js";
 
 const directory = join(foreignPrograms, "prometheus");
 const rulesFile = join(directory, "rules.json");
+/** Set PROMTOOL to the path of another version to test with that. */
+const promtool = process.env["PROMTOOL"] ?? join(directory, "promtool");
 
 export interface Rule {
   readonly alert: string;
@@ -32,13 +34,19 @@ export function metricNames(): ReadonlySet<string> {
   return new Set(text.match(/\b(etcd|grpc_server|process)_[a-z_]+(?=[{[ ]|\\n|")/g));
 }
 
-/** The alerts that fire at some time. */
-export function firing(series: Series): readonly string[] {
+/** The rules that the manual adds to etcd's, as YAML. */
+export function ownRules(): string {
+  const page = readFileSync(join(repository, "docs/operations/monitoring.md"), "utf8");
+  return /```yaml\n([^`]*)```/.exec(page)?.[1] ?? "";
+}
+
+/** The alerts that fire at some time. `rules` is the text of a rule file, and etcd's by default. */
+export function firing(series: Series, rules: string = readFileSync(rulesFile, "utf8")): readonly string[] {
   const scrapes = Math.max(...[...series.values()].map((values) => values.length));
   const work = mkdtempSync(join(tmpdir(), "etcd-alerts-"));
   const firingEver = 'count by (alertname) (last_over_time(ALERTS{alertstate="firing"}[1d]))';
   const test = {
-    rule_files: [rulesFile],
+    rule_files: [join(work, "rules.yaml")],
     evaluation_interval: "30s",
     tests: [
       {
@@ -53,8 +61,9 @@ export function firing(series: Series): readonly string[] {
   };
   try {
     const file = join(work, "test.json");
+    writeFileSync(join(work, "rules.yaml"), rules);
     writeFileSync(file, JSON.stringify(test));
-    const { stdout, stderr, signal, status } = spawnSync(join(directory, "promtool"), ["test", "rules", file], {
+    const { stdout, stderr, signal, status } = spawnSync(promtool, ["test", "rules", file], {
       encoding: "utf8",
       maxBuffer: 2 ** 28,
     });

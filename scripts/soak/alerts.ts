@@ -1,6 +1,7 @@
 /**
  * etcd's own alert rules and dashboard, as they are, on our metrics: every metric they ask for is there, a cluster that
- * is well raises no alert that Go's does not raise under the same load, and each alert fires when its fault is made.
+ * is well raises no alert that Go's does not raise under the same load, and each alert fires when its fault is made. The manual's
+ * further rules are tried on a quiet cluster of both kinds.
  *
  *   node build/scripts/soak.js alerts [--only TEXT]
  *
@@ -8,7 +9,7 @@
  */
 
 import { Recording } from "../../harness/alerts/recording.js";
-import { alertNames, firing, metricNames, prepare } from "../../harness/alerts/rules.js";
+import { alertNames, firing, metricNames, ownRules, prepare } from "../../harness/alerts/rules.js";
 import { readOptions } from "../../harness/checks/options.js";
 import { Cluster, type Kind } from "../../harness/cluster/cluster.js";
 import type { SoakResult } from "../soak.js";
@@ -142,6 +143,28 @@ async function watchCalm(
   return { missing, fired };
 }
 
+/** Sign-ins and health checks are log entries that change nothing in a Go member's database. */
+export async function tryOwnRules(): Promise<boolean> {
+  const cluster = await Cluster.start({
+    kinds: ["ours", "go", "ours"],
+    flags: [`--quota-backend-bytes=${8 * valueBytes}`],
+  });
+  try {
+    const rules = ownRules();
+    const recording = new Recording(new Set(rules.match(/\betcd_[a-z_]+/g)));
+    const checkHealth = (): void => void fetch(`http://${cluster.endpoints[1]}/health`).catch(() => undefined);
+    await recording.run(cluster.members, 24, checkHealth);
+    const quiet = firing(recording.series, rules);
+    await put(cluster, 7, new Uint8Array(valueBytes));
+    await recording.run(cluster.members, 16, checkHealth);
+    const full = firing(recording.series, rules);
+    console.log(`the manual's rules: firing [${quiet}] when quiet, and [${full}] near the quota`);
+    return quiet.length === 0 && full.join() === "etcdResourceLow";
+  } finally {
+    await cluster.close();
+  }
+}
+
 export async function run(args: string[]): Promise<SoakResult> {
   const { only } = readOptions(args, { only: "" });
   prepare();
@@ -149,6 +172,7 @@ export async function run(args: string[]): Promise<SoakResult> {
   const result = { passed: 0, failed: 0 };
   const count = (isGood: boolean): void => void (isGood ? result.passed++ : result.failed++);
   if (isChosen("both are well")) count(await compareCalm());
+  if (isChosen("the manual's rules")) count(await tryOwnRules());
   const tried = new Set<string>();
   for (const scenario of scenarios.filter(({ name }) => isChosen(name))) {
     const { series } = await record("ours", scenario);

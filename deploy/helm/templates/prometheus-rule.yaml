@@ -1,6 +1,8 @@
 {{- include "etcd-ts.completeValues" . -}}
 {{- if .Values.metrics.prometheusRule.enabled -}}
 {{- $of := printf "{namespace=%q,job=%q}" .Release.Namespace (include "etcd-ts.name" .) -}}
+{{- /* The quotas have rules of their own. */ -}}
+{{- $ofResources := printf "{namespace=%q,job=%q,resource!~%q}" .Release.Namespace (include "etcd-ts.name" .) ".*-quota" -}}
 {{- $size := include "etcd-ts.size" . -}}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
@@ -23,14 +25,14 @@ spec:
           labels: { severity: warning }
           annotations: { summary: Fewer than {{ $size }} etcd members vote and follow a leader. }
         - alert: etcdMemberMakesNoProgress
-          # It has proposals or is behind, and applies nothing. Or it applies entries, and commits none to its database.
+          # It has proposals or is behind, and applies nothing. Or its keys change, and it commits nothing to its database.
           expr: >-
             (changes(etcd_server_proposals_applied_total{{ $of }}[2m]) == 0
             and (etcd_server_proposals_pending{{ $of }} > 0
             or etcd_server_proposals_applied_total{{ $of }} < on (namespace, job) group_left ()
             max by (namespace, job) (etcd_server_proposals_committed_total{{ $of }} offset 1m)))
             or (changes(etcd_disk_backend_commit_duration_seconds_count{{ $of }}[2m]) == 0
-            and changes(etcd_server_proposals_applied_total{{ $of }}[2m]) > 0)
+            and changes(etcd_debugging_mvcc_current_revision{{ $of }}[2m]) > 0)
           for: 1m
           labels: { severity: critical }
           annotations: { summary: An etcd member runs but makes no progress. Run etcdctl doctor. }
@@ -64,6 +66,16 @@ spec:
           for: 10m
           labels: { severity: warning }
           annotations: { summary: The keys and leases of an etcd member use over 80% of its memory quota. }
+        - alert: etcdResourceLow
+          expr: etcd_ts_resource_state{{ $ofResources }} >= 1
+          for: 5m
+          labels: { severity: warning }
+          annotations: { summary: "An etcd member is running out of {{ `{{ $labels.resource }}` }}. Run etcdctl doctor." }
+        - alert: etcdResourceExhausted
+          expr: etcd_ts_resource_state{{ $ofResources }} == 2
+          for: 1m
+          labels: { severity: critical }
+          annotations: { summary: "An etcd member has run out of {{ `{{ $labels.resource }}` }}. Run etcdctl doctor." }
         - alert: etcdSlowDisk
           expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{{ $of }}[5m])) > 0.1
           for: 10m
