@@ -254,7 +254,8 @@ async function securedWithoutQuorum(kind: DoctorKind): Promise<void> {
     await subject.succeed(`etcdctl ${flags} ${step}`);
   }
   const asRoot = `${flags} --user=root:secret`;
-  assert.match(messageOf(await subject.expect([], asRoot), "certificates"), /The first of 5 certificates expires/);
+  const counted = kind === "go" ? /The first of 5 certificates expires/ : /The first of 8 certificates expires/;
+  assert.match(messageOf(await subject.expect([], asRoot), "certificates"), counted);
   await subject.members[2]?.stop("SIGKILL");
   const degraded = await subject.expect(["warning members"], asRoot);
   assert.doesNotMatch(JSON.stringify(degraded), /secret/);
