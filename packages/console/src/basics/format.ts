@@ -3,6 +3,7 @@
 import type { Language } from "../words.js";
 
 export { formatId, formatMoment } from "@etcd-ts/api/internal";
+export { formatBytes } from "./format-bytes.js";
 
 const byLanguage: Readonly<Record<Language, Intl.NumberFormat>> = {
   en: new Intl.NumberFormat("en"),
@@ -11,18 +12,6 @@ const byLanguage: Readonly<Record<Language, Intl.NumberFormat>> = {
 
 export function formatNumber(value: number, language: Language): string {
   return byLanguage[language].format(value);
-}
-
-/** `1.2 MB`, with units of 1024 as etcd counts its quota. */
-export function formatBytes(bytes: number): string {
-  const units = ["B", "KB", "MB", "GB", "TB"];
-  let value = bytes;
-  let unit = 0;
-  while (value >= 1000 && unit < units.length - 1) {
-    value /= 1024;
-    unit++;
-  }
-  return `${unit === 0 || value >= 100 ? Math.round(value) : value.toFixed(1).replace(/\.0$/, "")} ${units[unit]}`;
 }
 
 const timeUnits: Readonly<Record<Language, readonly string[]>> = {

@@ -1,7 +1,7 @@
 /** The texts about the members' resources, and about settings that differ. */
 
 import { resourceWords as english, type ResourceFigures } from "@etcd-ts/api/internal";
-import { formatBytes } from "../basics/format.js";
+import { formatBytes } from "../basics/format-bytes.js";
 import { both } from "./both.js";
 
 const dataDisk = (member: string): string => `${member} 的数据磁盘`;

@@ -75,5 +75,7 @@ export function checkCertificates(
 /** Members that agree get no result. */
 export function checkSettings(context: RemedyContext): readonly CheckResult[] {
   const { state, words } = context;
-  return settingsFindings(state).map((finding) => result("settings", "warning", sentence(finding, state, words), ...remedyFor(finding, context)));
+  return settingsFindings(state).map((finding) =>
+    result("settings", "warning", sentence(finding, state, words), ...remedyFor(finding, context)),
+  );
 }
