@@ -20,7 +20,7 @@ export async function readConsoleFile(name: string): Promise<ConsoleFile | undef
     throw error;
   }
   const tag = createHash("sha256").update(plain).digest("base64url").slice(0, 16);
-  // The two higher qualities take ten to twenty times as long, and the first page waits for this.
-  const br = await promisify(brotliCompress)(plain, { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } });
+  // The highest quality takes over twice as long and saves little, and the first page waits for this.
+  const br = await promisify(brotliCompress)(plain, { params: { [constants.BROTLI_PARAM_QUALITY]: 10 } });
   return { plain, br, gzip: await promisify(gzip)(plain, { level: 9 }), tag };
 }
