@@ -49,6 +49,7 @@ const drivenByParts: Readonly<Record<string, readonly [file: string, text: strin
   etcd_ts_replica_shortage: ["../../../tests/long/replica.test.ts", 'etcd_ts_replica_shortage{resource="disk"} 1'],
   etcd_ts_resource_state: [resources, "etcd_ts_resource_state"],
   etcd_ts_uptime_seconds: [resources, "etcd_ts_uptime_seconds"],
+  etcd_ts_overload_refusals_total: ["../../../tests/long/overload.test.ts", "etcd_ts_overload_refusals_total"],
   etcd_ts_quarantined: [damagedRows, "etcd_ts_quarantined 1"],
   etcd_ts_checksum_failures_total: [damagedRows, "etcd_ts_checksum_failures_total [1-9]"],
   etcd_ts_scrubbed_bytes_total: [damagedRows, "etcd_ts_scrubbed_bytes_total [1-9]"],
