@@ -3,7 +3,7 @@
  * prom-client's. Source: prometheus client_golang process_collector.go, etcd server/etcdserver/metrics.go.
  */
 
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, statSync } from "node:fs";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import type { Counter, Gauge, Registry } from "prom-client";
 
@@ -133,9 +133,11 @@ function waitedFor(): number {
   return process.getActiveResourcesInfo().length;
 }
 
-function openFiles(): number {
+/** It is 0 where the system does not tell. */
+export function openFiles(): number {
   try {
-    return readdirSync("/proc/self/fd").length;
+    // Since Linux 6.2 the size is the count. Listing the directory takes long when there are many.
+    return statSync("/proc/self/fd").size || readdirSync("/proc/self/fd").length;
   } catch {
     return 0; // Not Linux.
   }
