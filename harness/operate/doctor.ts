@@ -141,7 +141,8 @@ export async function lostQuorum(kind: DoctorKind): Promise<void> {
   assert.deepEqual(healthy.members.map(({ state }) => state).sort(), ["follower", "follower", "leader"]);
   const names = healthy.checks.map(({ check }) => check);
   const watched = kind === "go" ? ["progress", "stalls", "links"] : ["progress", "links"];
-  assert.deepEqual(names, ["quorum", ...watched, "disk", "quota", "compaction", "backup", "versions"]);
+  const reported = kind === "go" ? [] : ["connections"];
+  assert.deepEqual(names, ["quorum", ...watched, "disk", "quota", "compaction", "backup", ...reported, "versions"]);
   await Promise.all(subject.members.slice(1).map((member) => member.stop("SIGKILL")));
   const report = await subject.expect(["critical quorum", "warning members"]);
   assert.match(messageOf(report, "quorum"), /^1 of 3 voting members is reachable/);

@@ -25,6 +25,11 @@ export interface PlacesObserver {
   refused(address: string, why: "server" | "address"): void;
 }
 
+/** A limit of 0 means that there is none. */
+export type ConnectionUse = Readonly<
+  Record<"busy" | "busiestAddress", { readonly used: number; readonly limit: number }>
+>;
+
 export interface PlacesOptions {
   readonly max: number;
   /** The limit for one address; 0 means no separate limit. */
@@ -59,6 +64,16 @@ export class ConnectionPlaces {
 
   get freeCount(): number {
     return Math.max(0, this.#options.max - this.#connections.size);
+  }
+
+  /** Idle connections give way to new ones at the server's limit, but not at that of an address. This scans all of them. */
+  get use(): ConnectionUse {
+    let busy = 0;
+    for (const { idleSinceMs } of this.#connections) if (idleSinceMs === undefined) busy++;
+    let busiest = 0;
+    for (const [address, count] of this.#perAddress) if (address !== "") busiest = Math.max(busiest, count);
+    const { max, perAddressMax } = this.#options;
+    return { busy: { used: busy, limit: max }, busiestAddress: { used: busiest, limit: perAddressMax } };
   }
 
   /** Whether a new connection from `address` would be admitted. This dismisses no connection. */

@@ -153,6 +153,11 @@ export class GrpcServer {
     return this.#places.count;
   }
 
+  /** @internal */
+  get connectionUse(): ConnectionPlaces["use"] {
+    return this.#places.use;
+  }
+
   /** Starts listening; rejects with the system's error. The result is the address bound. */
   async listen(target: ListenTarget): Promise<AddressInfo | string> {
     const onSocket = this.acceptorOf(target);

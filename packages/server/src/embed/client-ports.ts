@@ -159,6 +159,10 @@ export class ClientPorts {
     });
   }
 
+  get connectionUse(): GrpcServer["connectionUse"] {
+    return this.#server.connectionUse;
+  }
+
   /** The URLs to advertise: those that are configured, with the ports that the system chose. */
   get advertisedUrls(): readonly string[] {
     const chosen = this.#ports.clients.filter(({ only }) => only !== "http").filter(({ isChosen }) => isChosen);

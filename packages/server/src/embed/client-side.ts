@@ -3,12 +3,13 @@
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import type { Member } from "../member/member.js";
+import { peerConnectionUse } from "../platform/network/peer-http.js";
 import { requestTimeoutMs } from "../request-timeout.js";
 import { type ClientAccess, ClientPorts } from "./client-ports.js";
 import type { MemberBackup } from "./continuous-backup.js";
 import { serveWhileLeaderless } from "./leaderless-ports.js";
 import { recoveryAccess } from "./recovery-access.js";
-import { resourceMeter, type TlsInUse } from "./resource-rows.js";
+import { type ResourceSources, resourceMeter, type TlsInUse } from "./resource-rows.js";
 
 export interface ClientSideParts {
   readonly access: ClientAccess;
@@ -36,7 +37,12 @@ export class ClientSide {
     });
     const withRoute = { ...access, adminRoute };
     this.#ports = new ClientPorts(env, config, member, withRoute);
-    member.metrics.resources = resourceMeter(env, config, member, { tls: tlsInUse, connections: () => ({}) });
+    const connections: ResourceSources["connections"] = () => {
+      const { busy, busiestAddress } = this.#ports.connectionUse;
+      const peers = peerConnectionUse(access.ports.peers.values());
+      return { "client-connections": busy, "address-connections": busiestAddress, "peer-connections": peers };
+    };
+    member.metrics.resources = resourceMeter(env, config, member, { tls: tlsInUse, connections });
     const startedMs = env.clock.now();
     member.metrics.uptimeSeconds = () => Math.floor((env.clock.now() - startedMs) / 1000);
     this.#serveWhileLeaderless = () => serveWhileLeaderless(env, config, member, withRoute);

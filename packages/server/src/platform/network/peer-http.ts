@@ -65,6 +65,13 @@ export function observePeerLimits(network: Network, listener: PeerLimitListener)
   limitListeners.set(network, listener);
 }
 
+const openSockets = new WeakMap<BoundPort, ReadonlySet<Socket>>();
+
+/** Of the fullest of these peer ports. */
+export function peerConnectionUse(ports: Iterable<BoundPort>): { readonly used: number; readonly limit: number } {
+  return { used: Math.max(0, ...Array.from(ports, (port) => openSockets.get(port)?.size ?? 0)), limit: connectionsMax };
+}
+
 /** The errors with which `node:http` closes a connection that has reached a limit. */
 const limitsByCode: ReadonlyMap<unknown, LimitName> = new Map([
   ["HPE_HEADER_OVERFLOW", "header-size"],
@@ -219,6 +226,7 @@ function servePort(
   // Its limits are looked after from the moment a server listens, which this one never does by itself.
   server.emit("listening");
   const sockets = new Set<Socket>();
+  openSockets.set(port, sockets);
   port.serve((socket) => {
     if (sockets.size >= connectionsMax) {
       onLimit("peer-connections", socket.remoteAddress ?? "");
