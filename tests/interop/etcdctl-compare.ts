@@ -311,10 +311,14 @@ const addedFlags =
   /^(?: +--(?:checkpoint-key|prune|leases) | *--ttl\s| *--for-go\s| *--at-least\s| *--.*a directory or URL of backups).*\n/gm;
 
 function usageOf(help: string): string {
-  return help
-    .replace(addedFlags, "")
-    .replace(/^[\s\S]*?(?=^Usage:)/m, "")
-    .replace(/^Examples:[\s\S]*?(?=^(Available Commands|Flags):)/m, "");
+  return (
+    help
+      .replace(addedFlags, "")
+      // Go's help for `lease keep-alive --once` has a package's name in place of a verb.
+      .replace("cobrautl.Exits", "exits")
+      .replace(/^[\s\S]*?(?=^Usage:)/m, "")
+      .replace(/^Examples:[\s\S]*?(?=^(Available Commands|Flags):)/m, "")
+  );
 }
 
 /** Drops the response header, field 1, and shows the rest as hex. Of leases there is the header alone: drops its ids. */

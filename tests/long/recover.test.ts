@@ -48,7 +48,7 @@ test("three voters: only root may recover, and no client of the lost writes is m
 
   await m1.logs("has had no quorum since it started");
   const doctor = await nodes.run([m1], ["doctor"]);
-  expect(doctor.out).toMatch(/ recover --lost=\w+,\w+ --apply/);
+  expect(doctor.out).toMatch(/ recover --lost=\w+,\w+$/m);
   expect(doctor.out).not.toContain("force-new-cluster");
   expect((await nodes.run([m1], ["recover"], "reader")).error).toContain("permission denied");
   expect((await nodes.run([m1], ["recover", "--user=reader:secret"])).error).toContain("permission denied");

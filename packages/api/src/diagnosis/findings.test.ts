@@ -50,7 +50,7 @@ const stateOf = (members: readonly ReportedMember[], change: Partial<ClusterStat
 test("a dispute is one finding, whose steps stand for those of its alarm", () => {
   const members = [up("1", "23", { isDisputed: true }), up("2", "13"), up("3", "12", { isDisputed: true })];
   const state = stateOf(members, { alarms: [{ kind: "CORRUPT", memberId: "0" }] });
-  const findings = findingsIn(state, undefined);
+  const findings = findingsIn(state);
   expect(findings.map(({ kind }, i) => `${kind} ${hasRemedy(findings, i)}`)).toEqual([
     "disputed true",
     "corrupt false",
@@ -65,10 +65,10 @@ test("a dispute is one finding, whose steps stand for those of its alarm", () =>
 test.each([true, false])("a recovery without a quorum warns that it chooses a version: disputed %s", (isDisputed) => {
   const replica = { ...up("3", "1", { leader: "0", isDisputed }), isLearner: true };
   const state = stateOf([up("1", "3", { leader: "0" }), down("2"), replica]);
-  const [finding] = findingsIn(state, undefined);
+  const [finding] = findingsIn(state);
   const steps = remedyFor(finding!, { state, words: diagnosisWords, revision: 0, isAuthEnabled: false });
   expect(steps.findIndex(({ text }) => text.includes("may be the wrong one"))).toBe(isDisputed ? 1 : -1);
-  expect(steps[isDisputed ? 2 : 1]!.commands.at(-1)).toContain("--force-new-cluster");
+  expect(steps[isDisputed ? 3 : 2]!.commands.at(-1)).toContain("--force-new-cluster");
 });
 
 test("in a dispute the hashes of replicas are compared too", () => {
@@ -78,7 +78,7 @@ test("in a dispute the hashes of replicas are compared too", () => {
     { ...up("3", "124", { replica: { lagSeconds: 0 } }), isLearner: true },
     { ...up("4", "123"), isLearner: true },
   ]);
-  const [finding] = findingsIn(state, undefined);
+  const [finding] = findingsIn(state);
   const [step] = remedyFor(finding!, { state, words: diagnosisWords, revision: 0, isAuthEnabled: false });
   expect(step!.commands).toEqual([
     "etcdctl --endpoints=http://c1,http://c2,http://c3 endpoint hashkv --write-out=table",
@@ -172,7 +172,7 @@ test("the last leader is the one of the highest term, or else the last vote", ()
 function commands(members: readonly ReportedMember[]) {
   const state = stateOf(members);
   const context = { state, words: diagnosisWords, revision: 7, isAuthEnabled: false };
-  return findingsIn(state, undefined)
+  return findingsIn(state)
     .slice(0, 1)
     .flatMap((finding) => remedyFor(finding, context).flatMap((step) => step.commands));
 }
@@ -203,10 +203,8 @@ test("the commit index of a running voter without a view is compared before a ne
   expect(comparisons(up("2", "", leaderless))).toEqual([]);
 });
 
-test("a dead member is replaced with the command that the manual gives", () => {
-  expect(commands([up("1", "2"), up("2", "1"), down("255")]).slice(1)).toEqual([
-    "etcdctl --endpoints=http://c1,http://c2 member replace ff",
-  ]);
+test("a member that is only unreachable gets no command that replaces it", () => {
+  expect(commands([up("1", "2"), up("2", "1"), down("255")]).slice(1)).toEqual([]);
 });
 
 test.each([
@@ -220,7 +218,7 @@ test.each([
       { ...up("2", "", { ...leaderless, replica: { lagSeconds: 9 } }), isLearner: true },
     ]);
     const context = { state, words: diagnosisWords, revision: 1, isAuthEnabled };
-    expect(remedyFor(findingsIn(state, undefined)[0], context)[1].commands).toEqual([command]);
+    expect(remedyFor(findingsIn(state)[0], context)[2].commands).toEqual([command]);
   },
 );
 
@@ -271,7 +269,7 @@ const joined = { autoMembership: { clusterSize: 3, steps: [] } };
 function adviceFor(...members: readonly ReportedMember[]): readonly string[] {
   const state = stateOf(members);
   const context = { state, words: diagnosisWords, revision: 1, isAuthEnabled: false };
-  return remedyFor(findingsIn(state, undefined)[0], context).map(({ text }) => text);
+  return remedyFor(findingsIn(state)[0], context).map(({ text }) => text);
 }
 
 test("a wiped member that runs with --join is left to rejoin", () => {
@@ -280,22 +278,16 @@ test("a wiped member that runs with --join is left to rejoin", () => {
   ]);
 });
 
-test("a learner that does not respond is not told to start with --join, because it may be a replica", () => {
-  const voters = [up("1", "2", joined), up("2", "1", joined)];
-  expect(adviceFor(...voters, down("3")).at(-1)).toBe(diagnosisWords.steps.replaceAutomatically);
-  expect(adviceFor(...voters, { ...down("3"), isLearner: true }).at(-1)).toBe(
-    `${diagnosisWords.steps.replace} If it is a replica, also give it --replica.`,
-  );
-});
-
 test("without a quorum, only members that may still have their data are to be restarted", () => {
   const survivor = up("1", "", { ...leaderless, ...joined });
   expect(adviceFor(survivor, down("2"), down("3"))[0]).toMatch(/^Restart or reconnect at least 1 of: m2, m3\./);
   expect(adviceFor(survivor, wiped("2"), down("3"))[0]).toMatch(/data: m2\. Restart or reconnect at least 1 of: m3\./);
   expect(adviceFor(survivor, wiped("2"), wiped("3"))).toEqual([
     expect.stringMatching(/usable data: m2, m3\. The quorum cannot return without them\./),
+    expect.stringMatching(/copy the files of m1/),
     expect.stringMatching(/start a new cluster from m1/),
     expect.stringMatching(/and start the other members with empty/),
+    diagnosisWords.steps.moveFilesAside,
   ]);
 });
 
@@ -317,7 +309,7 @@ test.each([
 ])("one of two voters is removed before it is stopped (%#)", (mode, commands) => {
   const state = stateOf([up("1", "2", { ...damaged, ...mode }), up("2", "1", mode)]);
   const context = { state, words: diagnosisWords, revision: 1, isAuthEnabled: false };
-  const steps = remedyFor(findingsIn(state, undefined)[0], context);
+  const steps = remedyFor(findingsIn(state)[0], context);
   expect(steps[0].text).toContain("while it still runs");
   expect(steps.map((step) => step.commands.join().replace("etcdctl --endpoints=http://c2 ", ""))).toEqual(commands);
 });
@@ -354,7 +346,7 @@ test.each([
   for (const leader of ["0", "1"]) {
     const voter = up("1", "2", { leader, isQuarantined: true, repair });
     const state = stateOf([voter, { ...up("2", "1", { leader }), isLearner: true }]);
-    const findings = findingsIn(state, undefined);
+    const findings = findingsIn(state);
     expect(findings[0]?.kind).toBe(leader === "0" ? "noLeader" : "quarantined");
     const steps = remedyFor(findings[0]!, { state, words: diagnosisWords, revision: 1, isAuthEnabled: false });
     expect(steps).toEqual(names.map((name) => ({ text: diagnosisWords.steps[name], commands: [] })));
@@ -365,14 +357,14 @@ test("each step whose command needs MEMBER_URL says what to set it to, and no ot
   const withoutView: ReportedMember = { ...listed("2"), probe: { kind: "responded" } };
   const members = [up("1", "2", { leader: "0" }), withoutView, down("3"), down("4"), down("5")];
   const mentions = (state: ClusterState) =>
-    remedyFor(findingsIn(state, undefined)[0], { state, words: diagnosisWords, revision: 1, isAuthEnabled: false }).map(
+    remedyFor(findingsIn(state)[0], { state, words: diagnosisWords, revision: 1, isAuthEnabled: false }).map(
       ({ text, commands }) => `${/MEMBER_URL:/.test(commands.join())} ${/Set MEMBER_URL to the client URL/.test(text)}`,
     );
   const unknown = members.map((member) => ({ ...member, clientUrls: [] }));
-  expect(mentions(stateOf(unknown))).toEqual(["true true", "true true", "false false", "false false"]);
+  expect(mentions(stateOf(unknown))).toEqual(["true true", "true true", ...Array(5).fill("false false")]);
   const state = stateOf(unknown);
   const context = { state, words: diagnosisWords, revision: 1, isAuthEnabled: false };
-  const [first] = remedyFor(findingsIn(state, undefined)[0], context);
+  const [first] = remedyFor(findingsIn(state)[0], context);
   expect(first.text).toMatch(/loses nothing\. Set MEMBER_URL .*2379\. To check them:$/);
-  expect(mentions(stateOf(members))).toEqual(Array(4).fill("false false"));
+  expect(mentions(stateOf(members))).toEqual(Array(7).fill("false false"));
 });

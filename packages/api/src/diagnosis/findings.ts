@@ -85,7 +85,7 @@ const recentSamples = 18;
 /** An idle member has samples only for the intervals in which it wrote. */
 const syncSamplesMin = 6;
 
-export function findingsIn(reported: ClusterState, _unused?: undefined): readonly Finding[] {
+export function findingsIn(reported: ClusterState): readonly Finding[] {
   const state = withoutFormerLearners(reported);
   if (viewsIn(state).length === 0) return [{ kind: "noMember" }];
   const alarms = state.alarms.map(

@@ -26,7 +26,7 @@ function member(id, { to = {}, all = {}, view = {}, ...more } = {}, among = ids)
 const stateOf = (...changes) => ({ alarms: [], members: ids.map((id, i) => member(id, changes[i])) });
 const alike = (change) => [change, change, change];
 const summary = (state) =>
-  findingsIn(state, undefined).map(({ kind, work, member, peer, peers = [], members = [] }) =>
+  findingsIn(state).map(({ kind, work, member, peer, peers = [], members = [] }) =>
     [kind, work, ...[member, peer, ...peers, ...members].map((each) => each?.name)].filter(Boolean).join(" "),
   );
 const paused = { pausedSeconds: 1.6, lateSeconds: 1.6, pauses: 2 };
@@ -80,7 +80,7 @@ test.each([
 ])("%j", (expected, changes) => {
   const state = stateOf(...changes);
   expect(summary(state)).toEqual(expected);
-  const [finding] = findingsIn(state, undefined);
+  const [finding] = findingsIn(state);
   expect(sentence(finding, state, diagnosisWords)).toContain(/m\d/.exec(expected[0])[0]);
   expect(remedyFor(finding, { state, words: diagnosisWords })).not.toEqual([]);
 });
@@ -88,7 +88,7 @@ test.each([
 test("an overload is named with its calls, and leads to top instead of another leader", () => {
   const busy = { overloaded: ["writes", "sign-ins"], hasApplied: true, ...waits({ read: 2.3 }) };
   const state = stateOf(busy, busy, { overloaded: [] });
-  const findings = findingsIn(state, undefined);
+  const findings = findingsIn(state);
   expect(summary(state)).toEqual(["overloaded m1", "overloaded m2"]);
   expect(sentence(findings[1], state, diagnosisWords)).toMatch(
     /^m2 is overloaded.*: writes and lease grants, sign-ins/,
@@ -122,7 +122,7 @@ test.each([
   ["the faulty leader has handed over meanwhile", [{ ...waits({ log: 2.3 }), isLeader: false }], undefined],
 ])("the target of move-leader when %s", (_, changes, target) => {
   const state = stateOf(...changes);
-  const steps = findingsIn(state, undefined).flatMap((each) => remedyFor(each, { state, words: diagnosisWords }));
+  const steps = findingsIn(state).flatMap((each) => remedyFor(each, { state, words: diagnosisWords }));
   expect(/--endpoints=http:..c1 move-leader (\d)/.exec(steps.flatMap(({ commands }) => commands).join())?.[1]).toBe(
     target,
   );
@@ -135,7 +135,7 @@ test.each([
   [["7"], true, 2, false],
 ])("a sole member that %j call, since its start: %s, in term %i", (memberIds, isSinceStart, term, isFounder) => {
   const members = [member("1", { strangers: { memberIds, requests: 300, isSinceStart }, view: { term } }, ["1"])];
-  expect(findingsIn({ alarms: [], members }, undefined)).toMatchObject([{ kind: "calledByStrangers", isFounder }]);
+  expect(findingsIn({ alarms: [], members })).toMatchObject([{ kind: "calledByStrangers", isFounder }]);
 });
 
 test("proposals are overdue only while nothing is applied", () => {
@@ -159,7 +159,7 @@ test.each([
   ["its own certificate has", [{}, { ...refused, ...waits({ renewal: 7 }) }]],
 ])("when a follower's renewals wait because %s expired, the only advice is the certificate", (_, changes) => {
   const state = stateOf(...changes);
-  const steps = findingsIn(state, undefined).flatMap((each) => remedyFor(each, { state, words: diagnosisWords }));
+  const steps = findingsIn(state).flatMap((each) => remedyFor(each, { state, words: diagnosisWords }));
   expect(summary(state)).toContain("overdue renewal m2");
   expect(new Set(steps.map(({ text }) => text))).toEqual(new Set([diagnosisWords.steps.checkPeerCertificates]));
 });

@@ -112,16 +112,16 @@ test.each([
 ])("the diagnosis prints the command wherever a member can be the source: %#", (member, isPrinted) => {
   const state = reportOf(earlier("1", { committedIndex: 10 }), member);
   const steps = remedyFor(
-    findingsIn(state, undefined).find(({ kind }) => kind === "noQuorum"),
+    findingsIn(state).find(({ kind }) => kind === "noQuorum"),
     { state, words: diagnosisWords },
   );
   const commands = steps.flatMap((step) => step.commands);
-  expect(commands.includes("etcdctl --endpoints=http://c2 recover --lost=m3,m4,m5 --apply")).toBe(isPrinted);
+  expect(commands.includes("etcdctl --endpoints=http://c2 recover --lost=m3,m4,m5")).toBe(isPrinted);
   expect(commands.join().includes("--force-new-cluster")).toBe(!isPrinted);
 });
 
 test("a survivor that is known to have the route needs no forced start, although its view lacks the release", () => {
   const state = reportOf(earlier("1"));
   const context = { state, words: diagnosisWords, hasRecoveryRoute: () => true };
-  expect(JSON.stringify(remedyFor(findingsIn(state, undefined)[0], context))).toContain("recover --lost=");
+  expect(JSON.stringify(remedyFor(findingsIn(state)[0], context))).toContain("recover --lost=");
 });

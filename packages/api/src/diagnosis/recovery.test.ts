@@ -21,7 +21,7 @@ const stateOf = (members, more = {}) => ({ servedBy: "4", alarms: [], members, .
 const lost = (voter, replica, more = {}) => stateOf([voter, down("2"), down("3"), replica], more);
 
 function advice(state, more = {}) {
-  const steps = remedyFor(findingsIn(state, undefined)[0], { state, words: diagnosisWords, ...more });
+  const steps = remedyFor(findingsIn(state)[0], { state, words: diagnosisWords, ...more });
   return steps.flatMap(({ text, commands }) => [text, ...commands]).join("\n");
 }
 
@@ -74,7 +74,7 @@ test("each step that moves a data directory aside names --wal-dir", () => {
 
 test("a replica is no member only if it is cut off and the leader does not list it", () => {
   const state = (leader, replica) => stateOf([up("1", 5, { leader: "1", ...leader }), up("4", 9000, replica)]);
-  const kinds = (...views) => findingsIn(state(...views), undefined).map(({ kind }) => kind);
+  const kinds = (...views) => findingsIn(state(...views)).map(({ kind }) => kind);
   expect(kinds(voters)).toEqual(["notMember"]);
   expect(advice(state(voters))).toMatch(/--replica\.\n.*c1 member add --peer-urls=http:..p4 --learner m4$/);
   expect(kinds({})).not.toContain("notMember");

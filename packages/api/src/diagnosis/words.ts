@@ -50,8 +50,6 @@ export const diagnosisWords = {
     `${member} is not responding, although its peers still have connections to it: ${peers}.`,
   foundDisconnected: (member: string, peer: string): string =>
     `${member} has no connection to ${peer}, although both are running.`,
-  foundNearQuota: (share: string): string =>
-    `The database uses ${share} of its quota. At 100% the cluster refuses writes.`,
   foundBehind: (member: string, entries: string): string => `${member} is ${entries} log entries behind.`,
   foundReplicaLagging: (member: string, seconds: number): string =>
     `The replica ${member} is ${seconds} s behind the leader, so its clients wait or fail. Check its connection to the leader, its disk and its CPU.`,

@@ -180,10 +180,6 @@ export const healthWords = {
     english.foundDisconnected,
     (member, peer) => `${member} 与 ${peer} 都在运行，但彼此没有连接。`,
   ),
-  foundNearQuota: both(
-    english.foundNearQuota,
-    (share) => `数据库已占用配额的 ${share}。达到 100% 后集群将不再接受写入。`,
-  ),
   foundBehind: both(english.foundBehind, (member, entries) => `${member} 的日志落后 ${entries} 条。`),
   foundReplicaLagging: both(
     english.foundReplicaLagging,

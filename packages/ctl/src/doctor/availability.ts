@@ -66,7 +66,7 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
     ...(allDamaged === undefined ? {} : { foundNoLeader: "No member leads, so writes fail." }),
   };
   const context = { ...shared, words };
-  const findings = findingsIn(state, undefined).filter(({ kind }) => kind !== "resource" && kind !== "settingsDiffer");
+  const findings = findingsIn(state).filter(({ kind }) => kind !== "resource" && kind !== "settingsDiffer");
   const results = findings.map((finding, index) => {
     const error = errorOf(finding);
     // The other remedies need a member with intact data.

@@ -2,13 +2,13 @@
 
 import {
   etcdctl,
+  etcdctlFor,
   formatMoment,
   type MemberView,
   nameOf,
   type RemedyContext,
   type ReportedMember,
   resourceFindings,
-  shellWord,
   syncSecondsMax,
 } from "@etcd-ts/api/internal";
 import { formatBuild } from "@etcd-ts/api/internal/build";
@@ -103,7 +103,7 @@ function checkFreePages({ member, metrics }: Measured, context: RemedyContext): 
   const size = gauge(metrics, "etcd_mvcc_db_total_size_in_bytes") ?? 0;
   const inUse = gauge(metrics, "etcd_mvcc_db_total_size_in_use_in_bytes") ?? size;
   if (size - inUse <= Math.max(freeBytesMax, inUse)) return [];
-  const command = `${context.tools?.etcdctl(shellWord(member.clientUrls[0] ?? ""))} --command-timeout=10m defrag`;
+  const command = etcdctlFor(context, [member], "--command-timeout=10m defrag");
   const step = { text: "Defragment it. A Go member serves no requests meanwhile.", commands: [command] };
   const message = `${nameOf(member)} uses only ${humanBytes(inUse)} of its database of ${humanBytes(size)}.`;
   return [result("quota", "warning", message, step)];
@@ -128,7 +128,7 @@ function checkCompaction(all: readonly Measured[], context: RemedyContext, nowMs
   const flag = all.every(({ metrics }) => isEtcdTs(metrics)) ? "--auto-maintenance" : "--auto-compaction-retention=1h";
   const step = {
     text: `Start the members with ${flag}. To discard all but the last 1000 revisions now:`,
-    commands: [etcdctl(context, `--command-timeout=10m compaction --physical ${revision - 1000}`)],
+    commands: [etcdctl(context, `--command-timeout=10m compaction --physical --at-least ${revision - 1000}`)],
   };
   const since = compacted > 0 ? "has not been compacted for over a day" : "has never been compacted";
   return [result("compaction", "warning", `${history} and ${since}. It grows until the quota is reached.`, step)];

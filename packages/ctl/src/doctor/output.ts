@@ -9,8 +9,9 @@ import {
   nameOf,
   nameOfId,
   type ReportedMember,
+  uptimeOf,
 } from "@etcd-ts/api/internal";
-import { table } from "@etcd-ts/cli";
+import { formatDuration, table } from "@etcd-ts/cli";
 import type { CheckResult, Severity } from "./result.js";
 
 export interface Diagnosis {
@@ -65,9 +66,13 @@ function memberTable(state: ClusterState, columns = Number.POSITIVE_INFINITY): s
     const { view } = member.probe;
     const peers = view?.connected.filter((id) => id !== member.id).map((id) => nameOfId(state, id));
     const known = view ? [view.version, view.term, view.committedIndex, peers?.sort().join(", ")] : ["", "", "", ""];
-    return [nameOf(member), formatId(member.id), roleOf(state, member), ...known].map((cell) => printable(`${cell}`));
+    const seconds = uptimeOf(view, Date.now());
+    const uptime = seconds === undefined ? "" : formatDuration(seconds * 1000);
+    return [nameOf(member), formatId(member.id), roleOf(state, member), uptime, ...known].map((cell) =>
+      printable(`${cell}`),
+    );
   });
-  const heads = ["member", "id", "state", "version", "term", "commit index", "connected to"];
+  const heads = ["member", "id", "state", "uptime", "version", "term", "commit index", "connected to"];
   const fits = (text: string): boolean => text.split("\n").every((line) => line.length <= columns);
   let text = table(heads, rows);
   for (let count = 0; count <= optionalHeads.length && !fits(text); count++) {
@@ -150,6 +155,7 @@ export function diagnosisJson({ status, state, results }: Diagnosis): string {
     return {
       ...{ id: formatId(id), name, state: roleOf(state, member), isLearner, peerUrls, clientUrls },
       ...{ version, build, term, committedIndex, appliedIndex, replica },
+      ...{ uptimeSeconds: uptimeOf(probe.view, Date.now()), resources: probe.view?.resources },
       connectedTo: connected?.filter((peer) => peer !== id).map(formatId),
       error: probe.error,
     };

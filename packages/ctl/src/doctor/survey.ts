@@ -65,7 +65,7 @@ async function surveySettled(connected: Connected): Promise<Survey> {
 
 /** A severe finding is reported without delay. */
 function awaitsHistory(state: ClusterState): boolean {
-  const findings = findingsIn(state, undefined);
+  const findings = findingsIn(state);
   return (
     !hasSevereFinding(state) &&
     findings.some((finding) => finding.kind === "backupNotRestored" && finding.obstacle.kind === "waiting")
@@ -73,11 +73,11 @@ function awaitsHistory(state: ClusterState): boolean {
 }
 
 function hasSevereFinding(state: ClusterState): boolean {
-  return findingsIn(state, undefined).some(({ kind }) => isSevere(kind));
+  return findingsIn(state).some(({ kind }) => isSevere(kind));
 }
 
 function isUnsettled(state: ClusterState): boolean {
-  const [worst] = findingsIn(state, undefined);
+  const [worst] = findingsIn(state);
   if (worst?.kind === "noMember" || worst?.kind === "noQuorum") return false;
   const voters = state.members.filter(({ isLearner }) => !isLearner);
   const responding = voters.filter(({ probe }) => probe.kind === "responded");

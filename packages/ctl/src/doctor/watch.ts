@@ -48,7 +48,7 @@ interface Session {
 export async function watchCluster(survey: Survey, connected: Connected): Promise<Survey> {
   const { state, probes } = survey;
   // Without a leader there is no work to see, but the members can tell why they do not connect.
-  const isApart = findingsIn(state, undefined).some(({ kind }) => kind === "disconnected");
+  const isApart = findingsIn(state).some(({ kind }) => kind === "disconnected");
   if (leaderOf(state) === undefined && !isApart) return survey;
   const beganMs = performance.now();
   const sessionOf = (probe: EndpointProbe | undefined): Session | undefined => {

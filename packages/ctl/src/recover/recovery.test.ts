@@ -48,8 +48,8 @@ function connectedTo(endpoints, more = {}) {
 }
 
 test.each([
-  ["without authentication", false, undefined, "recover --lost=m2,m3 --apply"],
-  ["with root's password", true, { username: "root", password: "secret" }, "recover --lost=m2,m3 --apply"],
+  ["without authentication", false, undefined, "recover --lost=m2,m3"],
+  ["with root's password", true, { username: "root", password: "secret" }, "recover --lost=m2,m3"],
   ["without the password", true, undefined, "Run doctor again with --user=root"],
 ])("doctor reads a survivor at a port for gRPC alone %s", async (_, needsLogin, login, advice) => {
   const endpoint = await portWith((_, { authorization }) =>

@@ -72,7 +72,7 @@ test.each([
   ["has slow disks alike", () => ({ syncMs: 800 }), []],
   ["was restored from two snapshots", (id) => ({ revision: id === "1" ? 8 : 5 }), ["diverged m1"]],
 ])("a cluster of Go etcd that %s", async (_, behaviour, expected) => {
-  const findings = findingsIn(await watched(behaviour), undefined);
+  const findings = findingsIn(await watched(behaviour));
   expect(findings.map(({ kind, member, ahead }) => `${kind} ${(member ?? ahead).name}`)).toEqual(expected);
 });
 
@@ -95,7 +95,7 @@ function stoppedFrom(phaseMs) {
 test("a member that is stopped half of the time is named, whenever the watch begins", async () => {
   const missed = [];
   for (let phaseMs = 0; phaseMs < 3000; phaseMs += 50) {
-    const [finding] = findingsIn(await watched(stoppedFrom(phaseMs)), undefined);
+    const [finding] = findingsIn(await watched(stoppedFrom(phaseMs)));
     if (finding?.kind !== "paused" || finding.member.name !== "m3") missed.push(phaseMs);
   }
   expect(missed).toEqual([]);
@@ -104,7 +104,7 @@ test("a member that is stopped half of the time is named, whenever the watch beg
 test("a distant member is not taken for a stopped one", async () => {
   const healthy = stoppedFrom(0);
   const behaviour = (id, path, ms) => ({ ...healthy("1", path, ms), ...(id === "2" && { ms: 1200 }) });
-  expect(findingsIn(await watched(behaviour), undefined)).toEqual([]);
+  expect(findingsIn(await watched(behaviour))).toEqual([]);
 });
 
 test.each([
@@ -122,10 +122,7 @@ test.each([
     const view = { ...new ProgressLog(0).view(ms), pauses: given.pauses, links: id === "3" ? undefined : links };
     return { ms: given.late.includes(id) && ms > 1000 ? 7000 : 5, text: JSON.stringify(view) };
   };
-  const findings = findingsIn(
-    await watched((id, path, ms) => /progress/.test(path) && behaviour(id, path, ms)),
-    undefined,
-  );
+  const findings = findingsIn(await watched((id, path, ms) => /progress/.test(path) && behaviour(id, path, ms)));
   expect(findings.map(({ kind, member }) => `${kind} ${member.name}`)).toEqual(expected);
 });
 
@@ -163,6 +160,6 @@ test("a cluster is not called healthy if one member is often paused, and the oth
   const verdict = () => diagnosisText({ status: "healthy", state, results: checkProgress(state, []) });
   expect(verdict()).toContain("The cluster is healthy.");
   Object.assign(state.members[1].probe.view.progress, { lateSeconds: 1.6, pausedSeconds: 1.6, pauses: 2 });
-  expect(findingsIn(state, undefined)).toEqual([]);
+  expect(findingsIn(state)).toEqual([]);
   expect(verdict()).toMatch(/long pauses on m2,.*the cluster was not seen to work/s);
 });
