@@ -74,7 +74,7 @@ export class AutoOperator {
     this.#barred.set(id, this.#tableIndex + 1);
   }
 
-  /** `--force-new-cluster` has removed members by entries up to this one. Those are no steps of the cluster's own. */
+  /** A forced start or a recovery has removed members up to this index. Those are no steps of the cluster's own. */
   forced(lastIndex: number): void {
     this.#table = [];
     this.#tableIndex = lastIndex - 1;

@@ -52,8 +52,14 @@ export function isInRange(key: string, range: KeyRange): boolean {
   return key >= range.key && (range.rangeEnd === "\0" || key < range.rangeEnd);
 }
 
-/** An entry's data, or the revision at which a restored cluster begins. */
-type Input = Uint8Array | undefined | number;
+/** The revision at which a restored or recovered cluster begins, and the members whose alarms it has cleared. */
+interface Bump {
+  readonly revision: number;
+  readonly removed: readonly bigint[];
+}
+
+/** An entry's data, or a bump. */
+type Input = Uint8Array | undefined | Bump;
 
 const [noSpace, corrupt] = [1, 2];
 const refusedWhenCorrupt: readonly (InternalField | undefined)[] = [
@@ -69,10 +75,12 @@ export class StateModel {
   readonly #events: ModelEvents;
   readonly #keys = new Map<string, Version[]>();
   readonly #leases = new Map<bigint, ModelLease>();
-  /** Changes by revision. */
-  readonly #changes: (readonly Version[])[] = [[], []];
-  /** Of the entry that made each revision. */
-  readonly #indexes: number[] = [0, 0];
+  /** By revision, its changes and the index of the entry that made it. A recovery's revision is too high for an array. */
+  readonly #made = new Map<number, { readonly changes: readonly Version[]; readonly index: number }>([
+    [0, { changes: [], index: 0 }],
+    [1, { changes: [], index: 0 }],
+  ]);
+  #revision = 1;
   readonly permissions: PermissionModel = new PermissionModel();
   /** Revision after each entry, by index. */
   readonly #revisions: number[] = [1];
@@ -91,7 +99,7 @@ export class StateModel {
   }
 
   get revision(): number {
-    return this.#changes.length - 1;
+    return this.#revision;
   }
 
   get compactRevision(): number {
@@ -109,8 +117,8 @@ export class StateModel {
 
   /** Whether the user was allowed to read the range at some time while the store had one of these revisions. */
   couldRead(username: string, range: KeyRange, revisions: { readonly from: number; readonly to: number }): boolean {
-    const from = this.#indexes[revisions.from] ?? 0;
-    const to = (this.#indexes[revisions.to + 1] ?? Number.POSITIVE_INFINITY) - 1;
+    const from = this.#made.get(revisions.from)?.index ?? 0;
+    const to = (this.#made.get(revisions.to + 1)?.index ?? Number.POSITIVE_INFINITY) - 1;
     return this.permissions.couldRead(username, range, { from, to });
   }
 
@@ -131,17 +139,18 @@ export class StateModel {
   /** Makes this new model what `source` was after an entry. */
   replay(source: StateModel, index: number): void {
     for (const input of source.#inputs.slice(0, index)) {
-      if (typeof input === "number") this.bump(input);
-      else this.apply(input);
+      if (input === undefined || input instanceof Uint8Array) this.apply(input);
+      else this.bump(input.revision, input.removed);
     }
   }
 
-  /** A restore has raised the revision and compacted there. It counts as an entry. */
-  bump(revision: number): void {
-    this.#inputs.push(revision);
+  /** A restore or a recovery has raised the revision and compacted there. It counts as an entry. */
+  bump(revision: number, removed: readonly bigint[] = []): void {
+    this.#inputs.push({ revision, removed });
+    for (const id of removed) for (const type of [noSpace, corrupt]) this.#alarms.delete(`${type} ${id}`);
     this.#bumps.set(this.revision, revision);
-    this.#changes[revision] = [];
-    this.#indexes[revision] = this.#revisions.length;
+    this.#revision = revision;
+    this.#made.set(revision, { changes: [], index: this.#revisions.length });
     this.#revisions.push(revision);
     this.#compactRevision = revision;
   }
@@ -159,8 +168,7 @@ export class StateModel {
     this.#inputs.push(data);
     if (data !== undefined && data.length > 0) this.#applyRequest(data);
     if (this.#pending.length > 0) {
-      this.#changes.push(this.#pending);
-      this.#indexes.push(this.#revisions.length);
+      this.#made.set(++this.#revision, { changes: this.#pending, index: this.#revisions.length });
       this.#pending = [];
     }
     this.#revisions.push(this.revision);
@@ -168,7 +176,7 @@ export class StateModel {
 
   /** What a revision changed, in order. */
   changes(revision: number): readonly Version[] {
-    return this.#changes[revision] ?? [];
+    return this.#made.get(revision)?.changes ?? [];
   }
 
   changesIn(revision: number, range: KeyRange): readonly Version[] {
@@ -268,7 +276,7 @@ export class StateModel {
 
   /** The revision that the entry under way makes. */
   get #nextRevision(): number {
-    return this.#changes.length;
+    return this.#revision + 1;
   }
 
   #current(key: string): Version | undefined {

@@ -44,8 +44,9 @@ interface Seen {
 
 export class RaftAuditor {
   readonly #ports: RaftAuditorPorts;
-  /** Position = index. */
-  readonly #committed: (Entry | undefined)[] = [undefined];
+  /** By index. */
+  readonly #committed = new Map<number, Entry>();
+  #commitIndex = 0;
   /** Entries by index and term, of those not yet committed. */
   readonly #made = new Map<string, Entry>();
   readonly #leaders = new Map<number, string>();
@@ -62,7 +63,7 @@ export class RaftAuditor {
   }
 
   get commitIndex(): number {
-    return this.#committed.length - 1;
+    return this.#commitIndex;
   }
 
   /** The founders begin with data: their entries lie before the beginning of every log, or are of an earlier cluster. */
@@ -70,9 +71,13 @@ export class RaftAuditor {
     this.#restoredIndex = this.#founders;
     for (let index = 1; index <= this.#founders; index++) {
       const entry: Entry = { index, term: 1, type: EntryType.confChange, data: undefined };
-      this.#committed.push(entry);
-      this.#ports.committed(entry);
+      this.#commit(entry);
     }
+  }
+
+  /** The source of a recovery begins with a snapshot at the index `founders`, and no log has the entries before it. */
+  beginRecovered(): void {
+    this.#commitIndex = this.#founders;
   }
 
   iterationEnded(node: Node, running: Running): void {
@@ -121,6 +126,12 @@ export class RaftAuditor {
     }
   }
 
+  #commit(entry: Entry): void {
+    this.#committed.set(entry.index, entry);
+    this.#commitIndex = entry.index;
+    this.#ports.committed(entry);
+  }
+
   #fail(reason: string): void {
     this.#ports.violation(reason);
   }
@@ -165,17 +176,16 @@ export class RaftAuditor {
     seen.committed = to;
     if (typeof entries === "string") return;
     for (const entry of [...this.#compactedUnseen(seen, log.firstIndex()), ...entries]) {
-      const known = this.#committed[entry.index];
+      const known = this.#committed.get(entry.index);
       if (known !== undefined) {
         if (entry.index > this.#restoredIndex && !isSame(known, entry))
           this.#fail(`${node.name} commits another entry at ${text(entry)} than ${text(known)}`);
         continue;
       }
-      if (entry.index !== this.#committed.length) return this.#fail(`${node.name} skips to ${text(entry)}`);
+      if (entry.index !== this.#commitIndex + 1) return this.#fail(`${node.name} skips to ${text(entry)}`);
       this.#checkQuorum(node, seen, entry);
-      this.#committed.push(entry);
       this.#made.delete(`${entry.index}.${entry.term}`);
-      this.#ports.committed(entry);
+      this.#commit(entry);
     }
   }
 
@@ -185,7 +195,7 @@ export class RaftAuditor {
    */
   #compactedUnseen(seen: Seen, firstIndex: number): readonly Entry[] {
     const entries: Entry[] = [];
-    for (let index = this.#committed.length; index < firstIndex; index++) {
+    for (let index = this.#commitIndex + 1; index < firstIndex; index++) {
       const entry = this.#made.get(`${index}.${seen.terms.get(index)}`);
       if (entry === undefined) return [];
       entries.push(entry);

@@ -1,6 +1,6 @@
 /**
  * The operator of a run's replicas. It adds each as a learner and starts it a little later. A replica that
- * was removed is replaced by a new machine. No replica may ever be promoted, or be named by an alarm.
+ * was removed is replaced by a new machine. No replica may be named by an alarm, or be promoted except as the source of a recovery.
  */
 
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
@@ -33,6 +33,7 @@ export class Replicas {
   readonly #wanted: number;
   readonly #ports: ReplicasPorts;
   readonly #ids = new Map<Node, bigint>();
+  readonly #promoted = new Set<Node>();
   /** Until then the last addition may still be committed. */
   #addingUntilMs = 0;
   #isCalm = false;
@@ -58,6 +59,11 @@ export class Replicas {
     const next = this.#added();
     if (next !== undefined) this.#switchOn(next.id);
     else if (this.nodes.length < this.#wanted) this.#add(leader.member);
+  }
+
+  /** A recovery has made this replica a voter. */
+  allowPromotion(node: Node): void {
+    this.#promoted.add(node);
   }
 
   /** Adds no more. */
@@ -88,7 +94,8 @@ export class Replicas {
 
   #check(node: Node, { alarms, membership }: Member): void {
     const id = this.#ids.get(node) ?? 0n;
-    if (membership.member(id)?.isLearner === false) this.#ports.violation(`the replica ${node.name} was promoted`);
+    if (membership.member(id)?.isLearner === false && !this.#promoted.has(node))
+      this.#ports.violation(`the replica ${node.name} was promoted`);
     if (alarms.get(AlarmType.NONE).some(({ memberId }) => memberId === id))
       this.#ports.violation(`an alarm names the replica ${node.name}`);
     if (!membership.isRemoved(id)) return;

@@ -39,7 +39,9 @@ export interface RunResult {
   /** What the clients saw of a lasting fault. */
   readonly summary?: string | undefined;
   /** What a run with everything on has checked. */
-  readonly counts?: Readonly<Record<"cleanStops" | "clusters" | "grants" | "remedies" | "restores", number>>;
+  readonly counts?: Readonly<
+    Record<"cleanStops" | "clusters" | "grants" | "recoveries" | "remedies" | "restores", number>
+  >;
 }
 
 export interface RunOptions {

@@ -8,6 +8,7 @@ import {
   type HttpHandler,
   type InProcessConnection,
 } from "@etcd-ts/grpc";
+import type { AdminRoute } from "@etcd-ts/grpc/internal";
 import type { Etcd } from "@etcd-ts/server";
 import { type EnteredMember, enterCluster, type Member, type Network } from "@etcd-ts/server/internal";
 import type { LaunchParts, Node, Running } from "../cluster.js";
@@ -23,6 +24,8 @@ export interface ProcessPorts extends LaunchParts {
   readonly flags: Readonly<Record<string, string>>;
   /** Whether it responds to its peers as a release without repair does. */
   readonly isEarlierRelease: () => boolean;
+  /** Whether it has yet to get the data of a recovery. No auditor could judge its responses, so it gets no clients. */
+  readonly isBehindRecovery: () => boolean;
   /** Its data are open, and it has sent no Raft message yet. */
   opened(opened: EnteredMember): void;
   /** It has not started, or cannot go on. `isRemoved`: it has learned that its id is not its own any more. */
@@ -31,7 +34,13 @@ export interface ProcessPorts extends LaunchParts {
 
 export interface HttpResponse {
   readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
   readonly text: string;
+}
+
+export interface HttpPost {
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string;
 }
 
 const reconnectMs = 100;
@@ -50,6 +59,8 @@ export class MemberProcess {
   #isOutsider = false;
   readonly #running: Running;
   #http: HttpHandler | undefined;
+  #adminRoute: AdminRoute | undefined;
+  #dismissClients: (() => void) | undefined;
 
   constructor(node: Node, running: Running) {
     this.node = node;
@@ -145,24 +156,35 @@ export class MemberProcess {
       }, ended);
   }
 
-  /** A GET at the client port. Never settles if the process dies first. */
-  get(target: string): Promise<HttpResponse> {
-    const http = this.#http;
+  /** Closes the gRPC connection, which is opened again when the member may serve. */
+  dismissClients(): void {
+    this.#dismissClients?.();
+  }
+
+  /** A GET or a POST at the client port. Never settles if the process dies first. */
+  request(target: string, post?: HttpPost): Promise<HttpResponse> {
+    const http = target === this.#adminRoute?.path ? this.#adminRoute.handler : this.#http;
     if (http === undefined)
       return Promise.reject(Object.assign(new Error("connection refused"), { code: "ECONNREFUSED" }));
+    const headers = { host: new URL(this.node.clientUrl).host, ...post?.headers };
     return new Promise((resolve) => {
       const exchange = {
-        ...{ protocol: "HTTP/1.1", method: "GET", target, headers: { host: new URL(this.node.clientUrl).host } },
+        ...{ protocol: "HTTP/1.1", method: post === undefined ? "GET" : "POST", target, headers },
         ...{ peer: { address: "127.0.0.1:1", tls: false, commonName: undefined }, ended: false },
-        ...{ receive: () => {}, onCancel: () => {}, onDrain: () => {} },
-        respond: (status, _headers, body) => resolve({ status, text: Buffer.from(body).toString() }),
+        ...{ onCancel: () => {}, onDrain: () => {} },
+        receive: ({ onData, onEnd }) => {
+          if (post === undefined) return;
+          onData(Buffer.from(post.body));
+          onEnd();
+        },
+        respond: (status, own, body) => resolve({ status, headers: own, text: Buffer.from(body).toString() }),
       } as const satisfies Partial<HttpExchange>;
       this.incarnation.schedule(0.5, () => http(exchange as unknown as HttpExchange));
     });
   }
 
   /** Stands for `GrpcServer`. Only that of the client port is ever asked to serve. */
-  #serverClass({ env }: ProcessPorts): unknown {
+  #serverClass({ env, isBehindRecovery }: ProcessPorts): unknown {
     const disconnect = (): void => {
       const { connection } = this;
       this.connection = undefined;
@@ -170,15 +192,21 @@ export class MemberProcess {
       connection?.close();
     };
     const connect = (options: GrpcServerOptions): void => {
-      if (this.#http === undefined) return;
-      if (options.refusal?.() !== undefined) return void env.clock.setTimer(reconnectMs, () => connect(options));
+      if (this.#http !== options.http) return;
+      if (options.refusal?.() !== undefined || isBehindRecovery())
+        return void env.clock.setTimer(reconnectMs, () => connect(options));
       this.connection = connectInProcess(options.services, env.clock);
       this.#publish();
     };
     const close = async (options: GrpcServerOptions): Promise<void> => {
       if (this.#http !== options.http) return;
-      this.#http = undefined;
+      this.#http = this.#adminRoute = this.#dismissClients = undefined;
       disconnect();
+    };
+    const dismiss = (options: GrpcServerOptions): void => {
+      if (this.connection === undefined) return;
+      disconnect();
+      connect(options);
     };
     type Server = Pick<GrpcServer, "acceptorOf" | "close" | "closeGradually" | "dismissRefused" | "serve">;
     const server = (options: GrpcServerOptions): Server => ({
@@ -186,13 +214,11 @@ export class MemberProcess {
       acceptorOf: () => () => {},
       serve: () => {
         this.#http = options.http;
+        this.#adminRoute = options.adminRoute;
+        this.#dismissClients = () => dismiss(options);
         connect(options);
       },
-      dismissRefused: () => {
-        if (this.connection === undefined) return;
-        disconnect();
-        connect(options);
-      },
+      dismissRefused: () => dismiss(options),
       close: () => close(options),
       closeGradually: () => close(options),
     });

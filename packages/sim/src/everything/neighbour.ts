@@ -178,6 +178,7 @@ class Neighbour {
       ...{ ...parts, loader: site.loader, bucket: this.#bucket },
       flags: Object.fromEntries(shared),
       isEarlierRelease: () => false,
+      isBehindRecovery: () => false,
       opened: () => {},
       ended: (error) => site.report(`the neighbour's ${node.name} exits: ${error.message}`),
     });

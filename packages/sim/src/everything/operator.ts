@@ -5,13 +5,14 @@
 
 import type { Node } from "../cluster.js";
 import { isDamaged, scrub } from "../damage.js";
-import type { SimRandom } from "../random.js";
+import { SimRandom } from "../random.js";
 import { removeRestoreChoice, setCurrentHistory } from "./backup-operator.js";
 import { bucketUrl } from "./bucket.js";
 import { canaryKey, canaryValue } from "./canary.js";
 import { deadlines } from "./guarantees.js";
 import type { MemberProcess } from "./member-process.js";
 import { ageKey } from "./node-host.js";
+import { recoverQuorum } from "./quorum-recovery.js";
 import { recoverFromReplica } from "./replica-recovery.js";
 import type { Site } from "./site.js";
 
@@ -27,19 +28,25 @@ export interface Diagnosis {
 }
 
 const roundsMax = 5;
+const earlierWayChance = 0.25;
 const formerMember = /waits with the files of member (\w+)/;
 
 export class Operator {
   readonly #site: Site;
   readonly #random: SimRandom;
+  /** It depends on the seed alone, so that a seed keeps its way of recovery when the code changes. */
+  readonly #ways: SimRandom;
   /** Since when each trouble has lasted. */
   #troubles = new Map<string, number>();
   /** How many of doctor's steps were taken. */
   steps = 0;
+  /** How often it has run `etcdctl recover`. */
+  recoveries = 0;
 
   constructor(site: Site, random: SimRandom) {
     this.#site = site;
     this.#random = random;
+    this.#ways = new SimRandom(site.options.seed, "ways of recovery");
   }
 
   /** To be called several times a second. */
@@ -174,10 +181,8 @@ export class Operator {
     const site = this.#site;
     const named = (nodes: readonly Node[], where: string): Node | undefined =>
       nodes.find(({ name, memberId }) => new RegExp(`\\b(${name}|${memberId?.toString(16)})\\b`).test(where));
-    // These runs take the ways for earlier releases. `etcdctl recover` has scripted ones: testing/recovery-scenario.ts.
-    const survivor = commands.some((each) => / recover --lost=/.test(each)) ? this.#furthestSurvivor() : undefined;
-    if (survivor?.member?.isLearner === false) return () => this.#force(survivor);
-    if (survivor !== undefined) return () => recoverFromReplica(site, survivor).then(() => "wait");
+    const recovery = commands.find((each) => / recover --lost=/.test(each));
+    if (recovery !== undefined) return () => this.#recover(recovery).then(() => "wait");
     const restores =
       /restore a backup/i.test(text) || commands.some((each) => each.startsWith("etcdutl snapshot restore"));
     if (restores && site.situation.hasBackup) return () => this.restore(this.#random).then(() => "wait");
@@ -205,9 +210,20 @@ export class Operator {
     const changes = commands.filter((command) => /^etcdctl .* (alarm disarm|compaction|defrag)\b/.test(command));
     if (changes.length === 0) return undefined;
     return async () => {
-      for (const command of changes) await site.tool().etcdctl(command.replaceAll("'", "").split(" ").slice(1));
+      for (const command of changes) await site.tool().etcdctl(argumentsOf(command));
       return undefined;
     };
+  }
+
+  /** Runs doctor's command, or now and then takes the way for Go etcd and earlier releases. */
+  async #recover(command: string): Promise<void> {
+    const site = this.#site;
+    const survivor = this.#ways.chance(earlierWayChance) ? this.#furthestSurvivor() : undefined;
+    if (survivor === undefined) {
+      await recoverQuorum(site, argumentsOf(command));
+      this.recoveries++;
+    } else if (survivor.member?.isLearner === false) await this.#force(survivor);
+    else await recoverFromReplica(site, survivor);
   }
 
   /** The intact member with the highest commit index. Of equals a voter comes first. */
@@ -260,7 +276,7 @@ export class Operator {
   }
 
   /** Stops all members, forces a new cluster on the survivor, and starts the others empty. */
-  async #force(survivor: Node): Promise<"wait"> {
+  async #force(survivor: Node): Promise<void> {
     const site = this.#site;
     const others = site.present.filter((node) => node !== survivor);
     site.switchAllOff();
@@ -272,7 +288,6 @@ export class Operator {
     survivor.flags = {};
     site.cluster.crash(survivor, { losesPower: false, downMs: 100 });
     for (const node of others) site.autoOperator?.replace(node, 1000);
-    return "wait";
   }
 
   /** A member that is ready belongs to the cluster, is a voter or a replica, trusts its data, and has all that clients had seen. */
@@ -281,13 +296,17 @@ export class Operator {
     const { member, node, isOutsider } = process;
     if (!process.isServing || member === undefined || isOutsider) return;
     const [seen, wasQuarantined] = [site.timeline?.auditor.revisionSeen ?? 0, member.quarantine.isActive];
-    const { status } = await process.get("/readyz");
+    const { status } = await process.request("/readyz");
     if (status !== 200) return;
     const fail = (what: string): void => site.report(`${node.name} is ready, but ${what}`);
     if (member.mvcc.currentRevision() < seen) fail(`lacks revision ${seen}`);
     if (member.isLearner && !node.isReplica) fail("is a learner");
     if (wasQuarantined && member.quarantine.isActive) fail("is quarantined");
   }
+}
+
+function argumentsOf(command: string): readonly string[] {
+  return command.replaceAll("'", "").split(" ").slice(1);
 }
 
 export function endpointsFlag(nodes: readonly Node[]): string {

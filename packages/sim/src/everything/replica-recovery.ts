@@ -1,4 +1,4 @@
-/** What the operator does when the quorum is lost, and doctor finds that a replica has the most writes. */
+/** The way for Go etcd and earlier releases to recover a lost quorum, if a replica has the most writes. */
 
 import { DatabaseImage, type Member, restoreSnapshot } from "@etcd-ts/server/internal";
 import type { Node } from "../cluster.js";

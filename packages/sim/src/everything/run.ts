@@ -147,6 +147,7 @@ class EverythingRun implements HealedRun {
         clusters: timelines.length,
         grants: this.#recipes.grants,
         restores: backups.restores,
+        recoveries: this.#operator.recoveries,
         remedies: this.#operator.steps,
       },
     };

@@ -4,7 +4,7 @@
  */
 
 import { EntryType, noLimit } from "@etcd-ts/raft";
-import { BootstrapError, type EnteredMember, isDamage, MemberMetrics } from "@etcd-ts/server/internal";
+import { BootstrapError, type EnteredMember, isDamage, type Member, MemberMetrics } from "@etcd-ts/server/internal";
 import { AutoOperator } from "../auto-operator.js";
 import { Cluster, isDiskError, type LaunchParts, type Node, type Running } from "../cluster.js";
 import { isDamaged } from "../damage.js";
@@ -21,6 +21,7 @@ import type { Situation } from "./guarantees.js";
 import type { Loader } from "./loader.js";
 import { MemberProcess } from "./member-process.js";
 import { ageKey } from "./node-host.js";
+import { recoveryStart } from "./quorum-recovery.js";
 import { type Moment, Timeline, type TimelineStart } from "./timeline.js";
 import { Tool } from "./workstation.js";
 
@@ -51,7 +52,7 @@ export class Site {
   readonly staleIds: Map<Node, bigint> = new Map();
   readonly earlierReleases: Set<Node> = new Set();
   /** How the next cluster begins; undefined while one exists. */
-  expected: "founding" | "forced start" | undefined = "founding";
+  expected: "founding" | "recovery" | "forced start" | undefined = "founding";
   /** The state of the snapshot from which the operator has made the founders' data directories. */
   restoredSnapshot: Moment | undefined;
   /** While set, an outsider may serve clients: it cannot know better. */
@@ -83,7 +84,7 @@ export class Site {
       launch: (node, running, parts) => this.#launch(node, running, parts),
       iterationEnded: (node, running) => {
         this.autoOperator?.observe(node);
-        this.timeline?.raft.iterationEnded(node, running);
+        if (!this.#isBehindRecovery(running.member)) this.timeline?.raft.iterationEnded(node, running);
         this.canary.observe(node);
         for (const process of this.#processes.values()) if (process.isOutsider) this.#observeOutsider(process);
         ports.iterationEnded(node);
@@ -302,6 +303,7 @@ export class Site {
       ...{ ...parts, loader: this.loader, bucket: this.bucket },
       flags: { ...Object.fromEntries(shared), ...node.flags },
       isEarlierRelease: () => this.earlierReleases.has(node),
+      isBehindRecovery: () => this.#isBehindRecovery(process.member),
       opened: (entered) => this.#opened(process, entered),
       ended: (error, isRemoved) => this.#ended(node, running, error, isRemoved),
     });
@@ -311,10 +313,11 @@ export class Site {
     const { node } = process;
     const { clusterId, memberId } = entered.member;
     this.refusals.delete(node);
-    if (this.expected !== undefined && (this.expected === "founding" || "force-new-cluster" in node.flags)) {
-      const start = this.expected === "founding" ? this.#founding(node, entered) : this.#forcedStart(entered);
+    const start = this.#timelineStart(process, entered);
+    if (start !== undefined) {
       this.expected = undefined;
       this.timelines.push(new Timeline({ ...start, clusterId }, this.world, (reason) => this.report(reason)));
+      for (const other of this.processes) if (this.#isBehindRecovery(other.member)) other.dismissClients();
     }
     const isOfOtherCluster = clusterId !== this.timeline?.clusterId;
     process.isOutsider = isOfOtherCluster || this.staleIds.get(node) === memberId;
@@ -322,6 +325,23 @@ export class Site {
     const isOfLostCluster = this.timelines.some((timeline) => timeline.clusterId === clusterId);
     if (isOfOtherCluster && !isOfLostCluster && !this.toleratesOutsider)
       this.report(`${node.name} has founded a second cluster`);
+  }
+
+  /** Undefined unless the expected cluster begins with this member. */
+  #timelineStart(process: MemberProcess, entered: EnteredMember): Omit<TimelineStart, "clusterId"> | undefined {
+    const { node, entered: closed } = process;
+    if (this.expected === "founding") return this.#founding(node, entered);
+    if (this.expected === "forced start" && "force-new-cluster" in node.flags) return this.#forcedStart(entered);
+    // Only the source of a recovery opens its data twice in one process.
+    if (this.expected !== "recovery" || closed === undefined) return undefined;
+    const start = recoveryStart(this, node, { closed, opened: entered });
+    // A replica that is the source stays a voter, and the operator's checks of each step do not count replicas.
+    this.autoOperator?.forced(node.isReplica ? Number.POSITIVE_INFINITY : start.firstEntries);
+    return start;
+  }
+
+  #isBehindRecovery(member: Member | undefined): boolean {
+    return member !== undefined && member.appliedIndex < (this.timeline?.recoveryIndex ?? 0);
   }
 
   #founding(node: Node, { member }: EnteredMember): Omit<TimelineStart, "clusterId"> {

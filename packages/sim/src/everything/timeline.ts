@@ -1,6 +1,6 @@
 /**
- * One cluster, from its founding until it is lost. A restore or a forced start begins another timeline, whose model
- * begins with a state of an earlier one.
+ * One cluster, from its founding until it is lost. A restore, a recovery or a forced start begins another timeline,
+ * whose model begins with a state of an earlier one.
  */
 
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
@@ -22,8 +22,10 @@ export interface Moment {
 export interface TimelineStart {
   /** Undefined for a cluster that begins empty. */
   readonly from?: Moment;
-  /** The revision to which a restore has raised it. */
+  /** The revision to which a restore or a recovery has raised it. */
   readonly bumpedTo?: number;
+  /** The data of the entries that the source of a recovery has applied after `from`, and the members that it has removed. */
+  readonly recovery?: { readonly applied: readonly (Uint8Array | undefined)[]; readonly removed: readonly bigint[] };
   /** Entries of the log that are there at the start. */
   readonly firstEntries: number;
   readonly clusterId: bigint;
@@ -38,21 +40,28 @@ export class Timeline {
   readonly clusterId: bigint;
   /** The model's index of an entry, less its index in the log. */
   readonly indexOffset: number;
+  /** The index at which a recovery has begun it, or 0. A survivor that has applied less still has the earlier timeline's data. */
+  readonly recoveryIndex: number;
   /** What changes without a revision, by the model's index. */
   readonly #unversioned: Unversioned[];
   /** The highest revision that a leader has reported as backed up. */
   shippedRevision = 0;
 
   constructor(start: TimelineStart, world: World, violation: (reason: string) => void) {
-    const { from, bumpedTo, firstEntries } = start;
+    const { from, bumpedTo, firstEntries, recovery } = start;
     this.clusterId = start.clusterId;
     this.auditor = new Auditor({ clockRateMax, violation });
     const { model } = this;
     this.#unversioned =
       from === undefined ? [unversionedOf(model)] : from.timeline.#unversioned.slice(0, from.index + 1);
     if (from !== undefined) model.replay(from.timeline.model, from.index);
-    if (bumpedTo !== undefined) model.bump(bumpedTo);
-    this.indexOffset = model.index;
+    for (const data of recovery?.applied ?? []) {
+      model.apply(data);
+      this.#noteUnversioned();
+    }
+    if (bumpedTo !== undefined) model.bump(bumpedTo, recovery?.removed);
+    this.recoveryIndex = recovery === undefined ? 0 : firstEntries;
+    this.indexOffset = model.index - this.recoveryIndex;
     this.raft = new RaftAuditor(firstEntries, {
       committed: ({ index, term, data, type }) =>
         this.observe({ kind: "commit", index, term, data: type === 0 ? data : undefined, at: world.now }),
@@ -60,7 +69,10 @@ export class Timeline {
       revisionAt: (index) => (index < firstEntries ? undefined : model.revisionAt(index + this.indexOffset)),
       violation,
     });
-    if (from !== undefined) this.raft.beginRestored();
+    if (recovery !== undefined) {
+      this.#noteUnversioned();
+      this.raft.beginRecovered();
+    } else if (from !== undefined) this.raft.beginRestored();
   }
 
   get model(): StateModel {
@@ -69,7 +81,7 @@ export class Timeline {
 
   observe(fact: Fact): void {
     this.auditor.observe(fact);
-    if (fact.kind === "commit") this.#unversioned[this.model.index] = unversionedOf(this.model);
+    if (fact.kind === "commit") this.#noteUnversioned();
   }
 
   /** When the cluster had this state at a revision, or why it never had it. */
@@ -88,6 +100,10 @@ export class Timeline {
     const index = options.isExact ? indexes[described.lastIndexOf(state.unversioned)] : indexes.at(-1);
     if (index !== undefined) return { timeline: this, index };
     return `${state.unversioned} instead of ${[...new Set(described)].join(" or ")}`;
+  }
+
+  #noteUnversioned(): void {
+    this.#unversioned[this.model.index] = unversionedOf(this.model);
   }
 }
 

@@ -169,7 +169,7 @@ export const volumeIncidents: Readonly<Record<Kind, Incident>> = {
     suspend();
   },
 
-  async "lose-quorum"({ site, random, calm, operator }) {
+  async "lose-quorum"({ site, random, calm, operator, client }) {
     if (!(await calm())) return;
     const founders = site.members.filter((node) => site.autoOperator?.isFounder(node));
     if (founders.length === 0) return;
@@ -178,7 +178,10 @@ export const volumeIncidents: Readonly<Record<Kind, Incident>> = {
     if (lags) {
       site.note(`${survivor.name} falls behind the replicas`);
       site.isolate(survivor);
-      await site.sleep(site.options.electionMs / 2);
+      void client.kv.put("lag", "").catch(unlessEtcdError);
+      const isAhead = ({ member }: Node): boolean =>
+        (member?.committedIndex ?? 0) > (survivor.running?.log?.lastIndex() ?? 0);
+      await site.until(4 * site.options.electionMs, () => site.replicas.nodes.some(isAhead));
       site.cluster.fabric.heal();
     }
     site.note(`only ${survivor.name} keeps its volume`);

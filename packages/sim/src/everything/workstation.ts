@@ -9,7 +9,7 @@ import { DiskContent, quietDisk } from "../sim-disk.js";
 import { createSimEnv, type Machine } from "../sim-env.js";
 import type { Bucket } from "./bucket.js";
 import type { Load } from "./loader.js";
-import type { HttpResponse } from "./member-process.js";
+import type { HttpPost, HttpResponse } from "./member-process.js";
 import { nodeHost } from "./node-host.js";
 import type { Site } from "./site.js";
 
@@ -95,7 +95,8 @@ export class Tool {
     function SimClient(options: EtcdClientOptions): EtcdClient {
       return connect(options);
     }
-    const getResponse = (url: URL, { timeoutMs }: { timeoutMs: number }) => this.#get(url, timeoutMs);
+    const getResponse = (url: URL, { timeoutMs, post }: { timeoutMs: number; post?: HttpPost }) =>
+      this.#request(url, timeoutMs, post);
     const getText = (url: URL, options: { timeoutMs: number }) =>
       getResponse(url, options).then(({ status, text }) => (status === 200 ? text : undefined));
     const load: Load = this.#site.loader({
@@ -112,17 +113,17 @@ export class Tool {
     return load;
   }
 
-  async #get(url: URL, timeoutMs: number): Promise<HttpResponse> {
+  async #request(url: URL, timeoutMs: number, post: HttpPost | undefined): Promise<HttpResponse> {
     if (url.port === "2380") {
       const request = { url: url.href, method: "GET", headers: {}, timeoutMs, responseBytesMax: 1 << 20 } as const;
       const { status, body } = await this.env.network.post(request);
-      return { status, text: Buffer.from(body).toString() };
+      return { status, headers: {}, text: Buffer.from(body).toString() };
     }
     const server = this.#site.processes.find(({ node }) => node.clientUrl === url.origin);
     return new Promise((resolve, reject) => {
       if (server === undefined) return reject(Object.assign(new Error("connection refused"), { code: "ECONNREFUSED" }));
       this.process.setTimer(timeoutMs, () => reject(Object.assign(new Error("timeout"), { code: "ABORT_ERR" })));
-      server.get(url.pathname + url.search).then(resolve, reject);
+      server.request(url.pathname + url.search, post).then(resolve, reject);
     });
   }
 }

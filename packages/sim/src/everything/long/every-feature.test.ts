@@ -17,11 +17,22 @@ test("a cluster with every feature keeps its promises through power losses and a
   expect(Math.min(counts!.grants, counts!.restores)).toBeGreaterThan(3);
 });
 
-test("a cluster that is restored from its replica has the replica's writes, and is backed up again", async () => {
-  const overrides: Overrides = { everything: true, incidents: ["lose-quorum"], replicas: 1, members: 3, seconds: 15 };
-  const { violation, counts, revision } = await simulate(drawOptions(17, overrides));
-  expect(violation).toBeUndefined();
-  expect(counts).toMatchObject({ clusters: 2, remedies: 1 });
-  expect(counts!.restores).toBeGreaterThan(0);
-  expect(revision).toBeGreaterThan(1e9);
-});
+test.each([
+  { way: "etcdctl recover", seed: 2, sign: "It becomes a voter, and stays one", recoveries: 1 },
+  { way: "a restore", seed: 9, sign: "--new-history", recoveries: 0 },
+])(
+  "after $way from a replica, the cluster has its writes, and is backed up again",
+  async ({ seed, sign, recoveries }) => {
+    const options = drawOptions(seed, {
+      ...{ everything: true, incidents: ["lose-quorum"], faults: [], features: ["backup"], join: "urls" },
+      ...{ members: 3, replicas: 1, clients: 2, heartbeatMs: 200, seconds: 8 },
+    });
+    const lines: string[] = [];
+    const { violation, counts, revision } = await simulate(options, { log: (line) => lines.push(line) });
+    expect(violation).toBeUndefined();
+    expect(lines.some((line) => line.includes(sign))).toBe(true);
+    expect(counts).toMatchObject({ clusters: 2, remedies: 1, recoveries });
+    expect(counts!.restores).toBeGreaterThan(0);
+    expect(revision).toBeGreaterThan(1e9);
+  },
+);

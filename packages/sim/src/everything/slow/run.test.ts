@@ -6,8 +6,11 @@ import { simulate } from "../../simulation.js";
 
 const all: Overrides = { everything: true, users: true, members: 3, clients: 2, heartbeatMs: 200 };
 
-test("the steps that doctor prints bring back a lost quorum", async () => {
-  const options = drawOptions(1, {
+test.each([
+  { way: "etcdctl recover", seed: 1, recoveries: 1 },
+  { way: "a forced start", seed: 9, recoveries: 0 },
+])("$way brings back a lost quorum", async ({ seed, recoveries }) => {
+  const options = drawOptions(seed, {
     ...all,
     features: [],
     replicas: 0,
@@ -16,7 +19,8 @@ test("the steps that doctor prints bring back a lost quorum", async () => {
     faults: [],
     incidents: ["lose-quorum"],
   });
-  expect(await simulate(options)).toMatchObject({ violation: undefined, counts: { clusters: 2, remedies: 1 } });
+  const counts = { clusters: 2, remedies: 1, recoveries };
+  expect(await simulate(options)).toMatchObject({ violation: undefined, counts });
 });
 
 test("a member of three that is restarted goes through its whole clean stop", async () => {
