@@ -33,7 +33,7 @@ const decisions = {
     "outdated-import": ["find-database", "open-storage"],
     placeholder: [],
     "recovery-jump": [],
-    "recovery-service": ["recovery-steps"],
+    "recovery-service": [],
     "recovery-steps": [],
     "restore-from": [],
     "restore-state": ["placeholder"],
@@ -88,7 +88,8 @@ const decisions = {
     "stored-rows": ["mended-rows"],
     "table-rows": [],
   },
-  "packages/server/src/embed": { "member-end": [], reopener: [] },
+  "packages/server/src/embed": { "member-end": [], "recovery-access": [], reopener: [] },
+  "packages/server/src/http": { "recovery-route": [] },
   "packages/server/src/consensus": {
     campaigns: [],
     "disk-stall": [],
@@ -114,7 +115,19 @@ const decisions = {
     succession: ["verdict"],
     verdict: [],
   },
-  "packages/api/src/diagnosis": { recovery: ["findings"], "recovery-plan": [] },
+  "packages/api/src/diagnosis": {
+    "damage-advice": [],
+    disagreements: ["findings"],
+    findings: ["recovery"],
+    histories: [],
+    identity: ["findings"],
+    progress: [],
+    recovery: ["findings", "recovery-plan"],
+    "recovery-plan": [],
+    remedies: ["findings", "recovery"],
+    topology: ["findings", "recovery-plan"],
+  },
+  "packages/ctl/src/recover": { recovery: [], survey: ["recovery"] },
 };
 
 const all = Object.entries(decisions).flatMap(([directory, files]) =>

@@ -1,5 +1,13 @@
 import { expect, test } from "vitest";
-import { diagnosisWords, findingsIn, lostFlag, planRecovery, remedyFor, waitingToJoin } from "../internal.js";
+import {
+  diagnosisWords,
+  findingsIn,
+  isNamedBy,
+  lostFlag,
+  planRecovery,
+  remedyFor,
+  waitingToJoin,
+} from "../internal.js";
 
 const all = ["1", "2", "3", "4", "5", "26", "27"];
 const down = (id, probe = {}) => ({
@@ -48,16 +56,23 @@ test.each([
 
 test.each([
   ["quorum", "are a quorum (3 of 5: m1, m2, m3)", [up("1"), go("2"), up("3", {}, { isQuarantined: true })]],
+  ["quorum", "(3 of 5: m1, m2, m3)", [up("3"), up("2"), up("1"), down("26"), down("27")]],
   ["too-soon", "within 10 election timeouts: m2", [up("1"), up("2", { leaderlessTimeouts: 9 })]],
   ["too-soon", "follows member 2", [up("1"), earlier("2", { leader: "2" })]],
   ["too-soon", "connected to them: m3", [up("1", {}, { connected: ["3"] })]],
   ["lost", "take no part yet: m2", [up("1"), down("2", { hasFiles: true })]],
   ["histories", "m1, m2 may not share", [up("1", {}, { clusterId: "8" }), up("2", {}, { clusterId: "9" })]],
+  ["histories", "m1, m2 may not share", [up("1", {}, { revision: 4 }), up("2")]],
   ["histories", "in place of m2", [up("1"), down("2", { code: "peer-url-taken" })]],
   ["no-source", "no survivor", [go("1"), earlier("2"), up("26", {}, { isQuarantined: true })]],
   ["no-source", "no survivor", [up("26", {}, { memberIds: [] })]],
+  ["no-source", "no survivor", [up("26", {}, { memberIds: undefined })]],
 ])("it is refused as %s: %s", (code, reason, members) => {
   expect(plan(members)).toEqual({ kind: "refused", code, reason: expect.stringContaining(reason) });
+});
+
+test("a quarantined member's view is no sign of another history", () => {
+  expect(plan([up("1"), up("2", {}, { isQuarantined: true, revision: 1 })]).kind).toBe("plan");
 });
 
 test("life in the backup store refuses it, and a quarantined member that names its dead leader does not", () => {
@@ -74,13 +89,17 @@ test.each([
   [[], "not name them: m2, m26, m3, m4, m5;"],
 ])("--lost=%s must name exactly the silent and the empty members", (lost, reason) => {
   const result = plan([up("1"), down("2", { error: waitingToJoin }), down("26")], lost);
-  expect(result.reason).toEqual(reason && expect.stringContaining(reason));
+  expect([result.code, result.reason]).toEqual([reason && "lost", reason && expect.stringContaining(reason)]);
 });
 
 test("an ambiguous or unusual name is refused, and printed as an id", () => {
-  const members = [up("1"), { ...down("2"), name: "m3" }, { ...down("4"), name: "a,b $(c)" }];
+  const members = [up("1"), { ...down("2"), name: "m3" }, { ...down("4"), name: "a,b $(c) d" }];
   expect(plan(members, ["m3"]).reason).toContain("several members");
   expect(lostFlag(reportOf(...members), plan(members).lost)).toBe("--lost=2,3,4,m5");
+});
+
+test("only the zeros at the beginning of an id may be left out", () => {
+  expect(["0102", "102", "12"].map((word) => isNamedBy(word, { id: "258", name: "" }))).toEqual([true, true, false]);
 });
 
 test("survivors that cannot be the source are warned of, unless their logs are known to be no better", () => {

@@ -95,6 +95,14 @@ test("the plan says that a replica which is the source stays a voter", () => {
   );
 });
 
+test("the plan names a survivor that it removes, and warns that it may hold more", () => {
+  const earlier = up("2", { log: undefined });
+  const text = planOf(up("1"), earlier, down("3"), down("5"), replica);
+  expect(text).toContain("m2 (voter 2) is removed, because its release does not start beyond --max-learners.");
+  expect(text).toContain("m4 (replica 4) stays a replica.");
+  expect(text).toContain("Warning: m2 may hold writes that the source lacks");
+});
+
 test.each([
   [{ clusterSize: 5 }, "To replace m2, m3, start members with --join."],
   [{ clusterSize: 3 }, "So replace only 1 of m2, m3."],

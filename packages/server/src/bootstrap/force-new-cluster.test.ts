@@ -6,14 +6,19 @@ import { change, emptyEntries, memberEnv } from "./testing/memory-member.js";
 const numbered = (entries) => entries.map((entry, at) => ({ ...entry, term: 4, index: at + 1 }));
 
 /** Member 1 is forced. `voters` and `learners` are those of its database, which has applied `index`. */
-async function force({ entries = [], commit = entries.length, index = 0, voters = [1n, 2n], learners = [] }) {
+async function force(
+  { entries = [], commit = entries.length, index = 0, voters = [1n, 2n], learners = [] },
+  warnings = [],
+) {
   const members = [...voters, ...learners].map((id) => ({ id, isLearner: learners.includes(id) }));
   const opened = { entries: numbered(entries), hardState: { term: 4, vote: 2n, commit }, wal: { save: vi.fn() } };
-  const result = await forceNewCluster(memberEnv(), opened, {
+  const env = memberEnv();
+  const result = await forceNewCluster(env, opened, {
     memberId: 1n,
     clusterId: 7n,
     applied: { index, members },
   });
+  warnings.push(...env.logger.at("warn"));
   return { ...result, saved: opened.wal.save.mock.calls };
 }
 
@@ -43,6 +48,12 @@ test.each([
 ])("exactly the other members are removed if the log %s", async (_, given, ids) => {
   const [[, removals]] = (await force(given)).saved;
   expect(removals).toMatchObject(ids.map((id) => change("removeNode", id)));
+});
+
+test("a forced start points to etcdctl recover", async () => {
+  const warnings = [];
+  await force({}, warnings);
+  expect(warnings).toContainEqual(expect.stringContaining('"etcdctl recover"'));
 });
 
 test("nothing is written for a member that is already alone", async () => {

@@ -23,6 +23,8 @@ import { removePlan, type StoredPlan, writePlan } from "./stored-plan.js";
 export interface RecoveryPorts {
   /** Reads the backup store, within a time limit. Absent without a store. */
   readonly backups?: (() => Promise<RecoveryFacts["backups"]>) | undefined;
+  /** Gives the views of all members. By default they are asked at their peer ports. */
+  readonly report?: () => Promise<RecoveryFacts["report"]>;
 }
 
 type Apply = Extract<RecoveryRequest, { action: "apply" }>;
@@ -41,7 +43,7 @@ export class RecoveryService {
     this.#config = config;
     this.#member = member;
     this.#ports = ports;
-    this.#report = fullSurvey(member, env.network);
+    this.#report = ports.report ?? fullSurvey(member, env.network);
   }
 
   /** After the response `accepted`, the caller must close the member and open it again. */

@@ -1,4 +1,8 @@
-import { expect, test } from "vitest";
+import { bytesFromLatin1, messageBytes } from "@etcd-ts/api";
+import { AlarmType, encodeInternalRaftRequest, sizeInternalRaftRequest } from "@etcd-ts/api/etcdserverpb";
+import { EntryType } from "@etcd-ts/raft";
+import { expect, test, vi } from "vitest";
+import { Wal } from "../storage/wal/wal.js";
 import { DatabaseBehindLogError } from "./matching-snapshot-record.js";
 import { openStorage } from "./open-storage.js";
 import { openWithPlaceholder } from "./placeholder.js";
@@ -10,11 +14,10 @@ const jump = { index: 5000, term: 900, revision: 10_000 };
 const plan = { clusterId: "7", source: "1", lastIndex: 7, lastTerm: 2, kept: ["2", "4"], ...jump };
 
 /** Member 1 has three voters and a learner. Its last three entries are not known to be committed. */
-async function prepare(differences = {}) {
+async function prepare(differences = {}, last = [adding(5n), change("removeNode", 2n), change("removeNode", 1n)]) {
   const env = testing.memberEnv();
   const founding = [adding(1n), adding(2n), adding(3n), adding(4n, { isLearner: true })];
-  const entries = [...founding, adding(5n), change("removeNode", 2n), change("removeNode", 1n)];
-  await testing.writeLog(env, { entries, commit: 4 });
+  await testing.writeLog(env, { entries: [...founding, ...last], commit: 4 });
   await testing.writeDatabase(env, "lmdb-1", { owner: testing.ownMetadata, isLive: true });
   await writePlan(env.disk, member, { ...plan, ...differences });
   return env;
@@ -39,12 +42,36 @@ test("the source becomes the only voter at the plan's position, also for the nex
   }
 });
 
+const codec = { size: sizeInternalRaftRequest, encode: encodeInternalRaftRequest };
+const requests = [
+  { put: { key: bytesFromLatin1("key") } },
+  ...[3n, 2n].map((memberId) => ({ alarm: { action: 1, memberId, alarm: AlarmType.NOSPACE } })),
+].map((request) => ({ type: EntryType.normal, data: messageBytes(codec, { header: { id: 1n }, ...request }) }));
+
+test.each([
+  ["the snapshot record", () => vi.spyOn(Wal.prototype, "saveReceivedSnapshot")],
+  ["the edit of the database", () => vi.spyOn(Wal.prototype, "save")],
+  ["the removal of the plan", (env) => vi.spyOn(env.disk, "remove")],
+])("after a failure before %s, the next start has every entry, and only the survivors' alarms", async (_, spyOn) => {
+  const env = await prepare({}, requests);
+  const spy = spyOn(env).mockRejectedValue(new Error("the disk has failed"));
+  await expect(open(env).finally(() => spy.mockRestore())).rejects.toThrow("the disk has failed");
+  expect([env.opened.size, await hasPlan(env.disk, member)]).toEqual([0, true]);
+  const { state, log } = await open(env);
+  expect([log.log.lastIndex(), state.machine.applied.index, state.mvcc.keyCount]).toEqual([5000, 5000, 1]);
+  expect(state.membership.lastRecovery).toMatchObject({ source: "1", keptRevision: 2, revision: 10_000 });
+  expect(state.alarms.get(AlarmType.NONE)).toMatchObject([{ memberId: 2n }]);
+  expect(env.logger.at("warn")).toEqual([expect.stringContaining("recovered the cluster from this member")]);
+  expect(await hasPlan(env.disk, member)).toBe(false);
+});
+
 test.each([{ lastIndex: 6 }, { lastTerm: 1 }, { term: 2 }])(
   "a plan that the log has overtaken is discarded: %j",
   async (old) => {
     const env = await prepare(old);
     const { state, log } = await open(env);
     expect([state.machine.applied.index, log.log.initialState().hardState.commit]).toEqual([0, 4]);
+    expect(env.logger.at("warn")).toEqual([expect.stringContaining("discarded the recovery plan")]);
     expect(await hasPlan(env.disk, member)).toBe(false);
   },
 );
