@@ -52,6 +52,15 @@ export class Desk {
     const desk = await Desk.#start(async () =>
       count === 3 ? startThree(command) : [await Member.start({ name: "console", command })],
     );
+    return Desk.#addFront(desk);
+  }
+
+  /** Three of our members, and `etcd console` in front of them. */
+  static async startThreeWithFront(flags: readonly string[] = []): Promise<Desk> {
+    return Desk.#addFront(await Desk.startThree(flags));
+  }
+
+  static async #addFront(desk: Desk): Promise<Desk> {
     const address = `127.0.0.1:${await freePort()}`;
     const [program = "", ...words] = splitCommand(ourServer);
     const endpoints = desk.members.map(({ endpoint }) => `http://${endpoint}`);

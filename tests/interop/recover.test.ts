@@ -38,6 +38,20 @@ test.each(others)("a survivor of $name stays without a restart, and its watch en
   expect(await nodes.hashes([ours, other])).toHaveLength(1);
 });
 
+test("of two survivors of Go etcd, one is removed for --max-learners, and the other votes again", async () => {
+  const [ours, ...rest] = await nodes.found(6, undefined, [commands.ours, commands.go, commands.go]);
+  await nodes.client([ours]).kv.put("key", "kept");
+  await Promise.all(rest.slice(2).map((node) => node.stop("SIGKILL")));
+  const { exit, out, error } = await nodes.run([ours], ["recover", "--lost=m4,m5,m6", "--apply"]);
+  expect(exit, error).toBe(0);
+  const [, name] = /(m[23]) \(voter \w+\) is removed, because its release/.exec(out);
+  const kept = rest.find((node) => node.name !== name);
+  expect(out).toContain(`${kept.name} is a voter again`);
+  expect(out).toContain(`etcdctl member add ${name} `);
+  expect(await nodes.client([kept]).kv.getText("key")).toBe("kept");
+  expect(await nodes.hashes([ours, kept])).toHaveLength(1);
+});
+
 test.each([3, 5])("kube-apiserver lists what the store has after %i voters have lost writes", async (count) => {
   await kubeApiserver.prepare();
   const members = await nodes.found(count);

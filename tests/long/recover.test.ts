@@ -4,6 +4,7 @@ import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { request } from "node:http";
 import { join } from "node:path";
+import { compare } from "@etcd-ts/client";
 import { startEtcd } from "@etcd-ts/server";
 import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 import { commands } from "../../harness/cluster/cluster.js";
@@ -70,6 +71,8 @@ test("three voters: only root may recover, and no client of the lost writes is m
   expect(await client.kv.getText("key")).toBe("kept");
   await expect(client.watch("key", { startRevision: fence + 1 }).next()).rejects.toThrow(/compacted/);
   expect((await client.kv.put("key", "new")).header.revision).toBeGreaterThan(fence + 1e9);
+  for (let n = 0; n < 24; n++) await client.kv.put("key", "new");
+  expect((await client.kv.txn({ compare: [compare.modRevision("key", "=", fence)] })).succeeded).toBe(false);
   expect(await nodes.run([m1], words)).toMatchObject({ exit: 0, out: expect.stringContaining("is recovered") });
   await expect
     .poll(() => readFileSync(`${audit}m1`, "utf8"))
@@ -109,6 +112,25 @@ test("five voters with --join, --wal-dir and ports for gRPC alone: the survivors
   const voters = async () => (await own.cluster.memberList()).members.filter(({ isLearner }) => !isLearner);
   await expect.poll(voters).toHaveLength(5);
   expect(await nodes.hashes(members)).toHaveLength(1);
+});
+
+test("a source that is killed when it has accepted the plan finishes it at its next start", async () => {
+  const [m1, m2, ...lost] = await nodes.found(5);
+  for (const node of [m1, m2]) await nodes.client([node]).kv.put(node.name, "kept");
+  await kill(...lost);
+  const words = ["recover", "--lost=m3,m4,m5", "--apply"];
+  const first = nodes.run([m1, m2], words);
+  const accepting = () => [m1, m2].find(({ log }) => log.includes("accepted a recovery plan"));
+  await expect.poll(accepting, { interval: 1 }).toBeDefined();
+  const source = accepting();
+  await kill(source);
+  nodes.restart(source);
+  await Promise.all([first, source.logs("ready to serve client requests")]);
+  expect(await nodes.run([m1, m2], words)).toMatchObject({ exit: 0, out: expect.stringContaining("is recovered") });
+  const client = nodes.client([m1, m2]);
+  expect((await client.cluster.memberList()).members.map(({ isLearner }) => isLearner)).toEqual([false, false]);
+  expect([await client.kv.getText("m1"), await client.kv.getText("m2")]).toEqual(["kept", "kept"]);
+  expect(await nodes.hashes([m1, m2])).toHaveLength(1);
 });
 
 test("an embedded member is recovered in its process, under an alarm, and no page or proxy reaches the route", async () => {

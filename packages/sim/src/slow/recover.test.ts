@@ -2,6 +2,8 @@
 
 import { cluster as clusterService, kv, maintenance } from "@etcd-ts/api";
 import { expect, test } from "vitest";
+import { databasesOf, scrub } from "../damage.js";
+import { SimRandom } from "../random.js";
 import { RecoveryScenario } from "../testing/recovery-scenario.js";
 import { bytesOf } from "../text.js";
 
@@ -27,11 +29,13 @@ test.each(["leader", "follower"])("two voters lose no acknowledged write with th
   await scenario.checkRecovered([survivor]);
 });
 
-test("the source keeps its index checkpoint, in the recovery and at the next start", async () => {
+test("the source copies no database, and keeps its index checkpoint, also for the next start", async () => {
   const scenario = new RecoveryScenario({ members: 2 });
   const [lost, source] = await scenario.founded();
   scenario.stop(lost);
+  const databases = new Map(source.machine.databases);
   await scenario.recover(source, [lost]);
+  expect([...source.machine.databases].map(([path, content]) => databases.get(path) === content)).toEqual([true]);
   expect(scenario.logged.delete("loaded the index checkpoint")).toBe(true);
   await scenario.until("the compaction ends without a write", 2000, () => !source.member.mvcc.compactionPending);
   await scenario.run(1000);
@@ -142,6 +146,37 @@ test("an uncommitted removal of the source is left out, and the alarms of remove
   scenario.stop(b, c);
   expect(source.running.log.lastIndex()).toBeGreaterThan(source.member.committedIndex);
   await scenario.recover(source, [b, c]);
+  await scenario.checkRecovered([source]);
+});
+
+test("a quarantined survivor is not the source although its log is the best, and is repaired from the source", async () => {
+  const scenario = new RecoveryScenario({ members: 5 });
+  const [a, b, c, intact, damaged] = await scenario.founded();
+  scenario.promiseAll();
+  scenario.separate([intact], [a, b, c, damaged]);
+  await scenario.write(damaged, 3);
+  scenario.stop(a, b, c);
+  scenario.cluster.fabric.heal();
+  for (const [, content] of databasesOf(damaged)) content.damage("flipped bit", new SimRandom(1));
+  damaged.wasDamaged = true;
+  scrub(damaged);
+  await scenario.until("the damage is found", 30_000, () => damaged.member.quarantine.isActive);
+  const plan = await scenario.plan(intact);
+  expect(plan).toMatchObject({ source: { name: intact.name }, mayHoldMore: [{ name: damaged.name }] });
+  expect((await scenario.apply(damaged, [a, b, c])).kind).not.toBe("accepted");
+  await scenario.recover(intact, [a, b, c]);
+  await scenario.until("the repair ends", 60_000, () => !damaged.member.quarantine.isActive);
+  await scenario.checkRecovered([intact, damaged]);
+});
+
+test("a CORRUPT alarm that names a lost member ends with the recovery", async () => {
+  const scenario = new RecoveryScenario({ members: 2 });
+  const [source, lost] = await scenario.founded();
+  scenario.promiseAll();
+  await scenario.call(source, maintenance.alarm, { action: 1, memberId: lost.memberId, alarm: 2 });
+  expect(await scenario.put(source)).toMatchObject({ kind: "refused" });
+  scenario.stop(lost);
+  await scenario.recover(source, [lost]);
   await scenario.checkRecovered([source]);
 });
 
