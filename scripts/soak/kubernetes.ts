@@ -7,6 +7,7 @@
  * this checkout. The logs of the last run are in build/kubernetes/logs.
  */
 
+import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
@@ -17,7 +18,7 @@ import { Checks } from "../../harness/checks/checks.js";
 import { confine, isIsolated, obstacle, runIsolated } from "../../harness/kubernetes/node/isolation.js";
 import { KubernetesNode, nodeAddress, prepareNode } from "../../harness/kubernetes/node/node.js";
 import { type Archive, imageRepository, Operator } from "../../harness/kubernetes/node/operator.js";
-import { procedures } from "../../harness/kubernetes/node/procedures.js";
+import { procedures, proceduresWithEarlier } from "../../harness/kubernetes/node/procedures.js";
 import { buildRelease, release110, releaseDirectory } from "../../harness/operate/earlier-build.js";
 import { imageNames } from "../../harness/packaging/image-names.js";
 import { foreignPrograms, repository } from "../../harness/repository.js";
@@ -49,7 +50,7 @@ export async function run(args: string[]): Promise<SoakResult> {
   }
   await prepareNode();
   mkdirSync(output, { recursive: true });
-  await writeEarlierArchive();
+  if (needsEarlier(chosen)) await writeEarlierArchive();
   const archive = resolve(values.archive ?? join(output, writeArchive(output, system, condaNode(architecture))));
   if (values.archive === undefined) writeImage(output, archive);
   if (!existsSync(imageFileOf(archive))) throw new Error(`the archive's image is missing: ${imageFileOf(archive)}`);
@@ -59,6 +60,10 @@ export async function run(args: string[]): Promise<SoakResult> {
   const hasPassed = await runIsolated(self, logs);
   if (!hasPassed) console.log(`The logs are in ${logs}`);
   return { passed: hasPassed ? chosen.length : 0, failed: hasPassed ? 0 : 1 };
+}
+
+function needsEarlier(chosen: readonly string[]): boolean {
+  return chosen.some((name) => proceduresWithEarlier.includes(name));
 }
 
 /** The release's own script writes it. */
@@ -81,19 +86,19 @@ async function writeEarlierArchive(): Promise<void> {
 
 async function runOnNode(chosen: readonly string[], jobs: number, archive: string): Promise<SoakResult> {
   const node = new KubernetesNode(confine());
-  const archives = {
-    current: unpack(archive, join(node.directory, "current")),
-    earlier: unpack(earlierArchive, join(node.directory, "earlier")),
-  };
-  await node.start(join(archives.current.directory, "bin/etcd"));
-  const { current, earlier } = archives;
+  const current = unpack(archive, join(node.directory, "current"));
+  await node.start(join(current.directory, "bin/etcd"));
   // The second name stands for the registry to which the manual pushes the image.
   await node.run(`
     ctr --namespace=k8s.io images import "${imageFileOf(archive)}"
     ctr --namespace=k8s.io images tag ${imageNames(current.version).chart} ${imageRepository}:${current.version}`);
-  // That release has no image, so its users have built one.
-  const dockerfile = readFileSync(join(earlier.directory, "deploy/Dockerfile"), "utf8");
-  await node.addImage(`${imageRepository}:${earlier.version}`, dockerfile, earlier.directory);
+  const earlier = needsEarlier(chosen) ? await addEarlier(node) : undefined;
+  const archives = {
+    current,
+    get earlier(): Archive {
+      return earlier ?? assert.fail("this procedure is missing from proceduresWithEarlier");
+    },
+  };
   await node.addImage(`${imageRepository}:broken`, "FROM base", node.directory);
   await node.addImage(`${imageRepository}:go`, "FROM base\nCOPY server /usr/local/bin/etcd", foreignPrograms);
   const s3 = await MockS3.start(nodeAddress);
@@ -113,6 +118,14 @@ async function runOnNode(chosen: readonly string[], jobs: number, archive: strin
   };
   await Promise.all(Array.from({ length: jobs }, work));
   return checks;
+}
+
+/** That release has no image, so its users have built one. */
+async function addEarlier(node: KubernetesNode): Promise<Archive> {
+  const earlier = unpack(earlierArchive, join(node.directory, "earlier"));
+  const dockerfile = readFileSync(join(earlier.directory, "deploy/Dockerfile"), "utf8");
+  await node.addImage(`${imageRepository}:${earlier.version}`, dockerfile, earlier.directory);
+  return earlier;
 }
 
 function unpack(file: string, parent: string): Archive {

@@ -67,5 +67,5 @@ export async function replace(cluster: Cluster, machine: Machine): Promise<void>
 
 export async function reset(cluster: Cluster, machine: Machine): Promise<void> {
   await machine.run(page.block("kubeadm reset"));
-  await (cluster.members[0] as Machine).run(page.block("kubectl delete node", { NODE: machine.name }));
+  await (cluster.members[0] as Machine).run(page.block("kubectl delete node NODE", { NODE: machine.name }));
 }

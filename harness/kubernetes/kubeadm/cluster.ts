@@ -86,7 +86,7 @@ export class Cluster {
         HASH: printed("discovery-token-ca-cert-hash"),
         KEY: printed("certificate-key"),
       };
-      writeFileSync(this.#joinFile, page.block("kubeadm join", words));
+      this.useJoinCommand(page.block("kubeadm join", words));
     });
     for (const machine of rest.slice(0, size - 1)) await this.join(machine);
   }
@@ -96,15 +96,25 @@ export class Cluster {
     await this.step(`${machine.name} joins`, this.members, () => machine.run(readFileSync(this.#joinFile, "utf8")));
   }
 
+  /** From now on, machines join with this command. */
+  useJoinCommand(command: string): void {
+    writeFileSync(this.#joinFile, command);
+  }
+
   async destroy(): Promise<void> {
     await this.writer.stop();
     this.writer.forget(() => true);
+    await this.wipe(this.machines);
+  }
+
+  /** Stops the pods of these machines and deletes their data, without a word to the cluster. */
+  async wipe(machines: readonly Machine[]): Promise<void> {
     // Without admin.conf, kubeadm does not wait for a cluster that may be broken.
     const script = `[ -e /etc/kubernetes ] || exit 0
       rm -f /etc/kubernetes/admin.conf
       kubeadm reset phase cleanup-node
       rm -rf /etc/kubernetes /var/lib/etcd* /var/backups/*`;
-    await Promise.all(this.machines.map((machine) => machine.run(script)));
+    await Promise.all(machines.map((machine) => machine.run(script)));
   }
 
   /** Does something, during which the API servers of `serving` must keep taking writes. Then it calls `verify`. */

@@ -6,6 +6,7 @@ import { repair, repairSlowly } from "./damage.js";
 import { collectImages, useLoneMember } from "./lone-kubelet.js";
 import { move, moveBack } from "./move.js";
 import { restoreToTime } from "./point-in-time.js";
+import { recoverQuorum } from "./recover.js";
 import { moveSingle } from "./single.js";
 import { restoreSnapshots } from "./snapshot.js";
 import { failUpgrade, restoreCopy, upgrade } from "./upgrade.js";
@@ -18,6 +19,7 @@ export const procedures: Readonly<Record<string, Procedure>> = {
   console: useConsole,
   certs: renewCertificates,
   reset: resetLeader,
+  recover: recoverQuorum,
   "failed-upgrade": failUpgrade,
   "restored-copy": restoreCopy,
   repair,

@@ -195,7 +195,7 @@ export class Operator {
 
   /** Waits until doctor finds nothing, apart from `accepted` lines. A test machine's disk may really be slow. */
   async expectHealthy(accepted?: RegExp): Promise<string> {
-    const doctor = this.commands(this.#access.credentials ? "/etc/etcd/root/password" : "-- etcdctl doctor\n");
+    const doctor = this.commands(this.#access.credentials ? "etcdctl doctor --user" : "-- etcdctl doctor\n");
     return this.waitFor("healthy report of doctor", async () => {
       const { output } = await this.attempt(doctor);
       const findings = output.match(/^\[(warning|critical)\] +(?!disk| ).*/gm) ?? [];

@@ -10,6 +10,7 @@ import { parse } from "yaml";
 import { shown } from "../../certificates/authority.js";
 import { objectsIn, secret } from "../objects.js";
 import { type Archive, imageRepository, type Operator, type Pod, smallRequest } from "./operator.js";
+import { recoverPlain, recoverSecured } from "./recover.js";
 
 export interface Archives {
   readonly current: Archive;
@@ -158,31 +159,6 @@ const replace: Procedure = async (operator, { current }) => {
   await replaceMember(operator, (await operator.leader()).name);
   const { name: leader } = await operator.leader();
   await replaceMember(operator, leader === "etcd-0" ? "etcd-1" : "etcd-0");
-  await operator.expectHealthy();
-};
-
-const recover: Procedure = async (operator, { current }) => {
-  await installThree(operator, current);
-  // A recovery keeps only the survivor's writes, and only the leader is sure to have all.
-  const { name: survivor } = await operator.leader();
-  const lost = (await operator.pods()).map(({ name }) => name).filter((name) => name !== survivor);
-  await operator.step(`lose two volumes, and recover from ${survivor}`, 3, async () => {
-    await operator.run(`kubectl delete persistentvolumeclaim data-${lost.join(" data-")} --wait=false`);
-    await operator.run(`kubectl delete pod ${lost.join(" ")} --grace-period=1`);
-    await operator.run(`kubectl wait pod ${survivor} --for=condition=Ready=false --timeout=10m`);
-    const advice = /quorum: 1 of 3 voting members is reachable.* recover --lost=/s;
-    const expectAdvice = (text: string): Promise<boolean> =>
-      operator.waitFor("advice of doctor", async () => {
-        const doctor = operator.commands(text).replace(/etcd-\d/g, survivor);
-        return advice.test((await operator.attempt(doctor)).output);
-      });
-    await expectAdvice("-- etcdctl doctor\n");
-    await operator.run(`kubectl delete pod ${survivor}`);
-    await expectAdvice("cd /etc/etcd/peer");
-    await operator.follow("etcdctl recover --lost", { "etcd-1": survivor, "etcd-0,etcd-2": lost.join() });
-  });
-  await operator.expectHealthy();
-  await operator.step(`restart ${survivor}`, 3, () => operator.run(`kubectl delete pod ${survivor}`));
   await operator.expectHealthy();
 };
 
@@ -335,6 +311,9 @@ const fromGoEtcd: Procedure = async (operator, { current }) => {
   await operator.expectHealthy();
 };
 
+/** These use `Archives.earlier`, which takes minutes to build. */
+export const proceduresWithEarlier: readonly string[] = ["upgrade", "roll-back", "plain-manifest"];
+
 export const procedures: Readonly<Record<string, Procedure>> = {
   install,
   grow,
@@ -343,7 +322,8 @@ export const procedures: Readonly<Record<string, Procedure>> = {
   "roll-back": rollBack,
   "refused-rollback": refusedRollback,
   replace,
-  recover,
+  recover: (operator, { current }) => recoverSecured(operator, current),
+  "recover-plain": (operator, { current }) => recoverPlain(operator, current),
   restore,
   "plain-manifest": plainManifest,
   ipv6: renderedOnIpv6,
