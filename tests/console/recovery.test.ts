@@ -25,12 +25,11 @@ test.each([
 
   const commands = () => verdict.locator("code", { hasText: / recover\b/ }).allTextContents();
   const names = lost.map(({ name }) => name).sort();
-  await expect
-    .poll(commands)
-    .toEqual([expect.stringMatching(/ recover$/), expect.stringContaining(` recover --lost=${names} --apply`)]);
+  await expect.poll(commands).toEqual([expect.stringMatching(new RegExp(` recover --lost=${names}$`))]);
   expect(await verdict.textContent()).not.toContain("force-new-cluster");
 
-  const { stdout } = await promisify(execFile)("sh", ["-ec", (await commands()).join("\n")], { env });
+  const [plan] = await commands();
+  const { stdout } = await promisify(execFile)("sh", ["-ec", `${plan}\n${plan} --apply`], { env });
   expect(stdout).toMatch(/Nothing was changed\..*The cluster is recovered\./s);
   await expect.poll(() => page.locator(".member-name").allTextContents()).toEqual([survivor.name]);
   await expect.poll(commands).toEqual([]);

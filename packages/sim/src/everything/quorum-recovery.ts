@@ -9,11 +9,11 @@ import type { Timeline, TimelineStart } from "./timeline.js";
 
 const retryMs = 1000;
 
-/** `words` are the arguments of the command that doctor has printed. */
+/** `words` are the arguments of the command that doctor has printed, which only shows the plan. */
 export async function recoverQuorum(site: Site, words: readonly string[]): Promise<void> {
   site.expected = "recovery";
   // The survivor may lack the entry that has turned authentication off.
-  const { exitCode, output } = await site.tool().etcdctl(["--user=root", ...words]);
+  const { exitCode, output } = await site.tool().etcdctl(["--user=root", ...words, "--apply"]);
   if (exitCode !== 0 || site.expected !== undefined) return site.report(`the recovery has failed: ${output}`);
   const promoted = site.replicas.nodes.find(({ member }) => member?.isLearner === false);
   if (promoted !== undefined) await removePromoted(site, promoted);
