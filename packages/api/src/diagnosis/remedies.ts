@@ -77,13 +77,10 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
         // Silence does not show that its data is lost.
         { text: steps.replace, commands: [] },
       ];
-    case "notMember":
-      return [
-        {
-          text: forRole(words, steps.addFormerLearner, finding.member),
-          commands: removeAndAdd(context, finding.member).slice(1),
-        },
-      ];
+    case "notMember": {
+      const text = forRole(words, steps.addFormerLearner, finding.member);
+      return [{ text, commands: removeAndAdd(context, finding.member).slice(1) }];
+    }
     case "waiting":
       return waitingSteps(context, finding.member);
     case "unresponsive":

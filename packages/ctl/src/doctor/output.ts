@@ -35,7 +35,7 @@ const prefixWidth = "[critical] ".length;
 /** Longer lines are hard to read, however wide the terminal is. */
 const sentenceColumnsMax = 120;
 /** A terminal that is too narrow for the table loses these, in this order. */
-const optionalHeads = ["version", "id", "term"];
+const optionalHeads = ["version", "id", "term", "commit index"];
 const order: readonly Severity[] = ["ok", "unknown", "critical", "warning"];
 
 /**

@@ -64,8 +64,9 @@ test.each([
   "after other work of %i ms, sockets with a backlog are filled %i times in an iteration",
   async (otherMs, expected) => {
     let [nowMs, flushed] = [0, 0];
-    const now = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
-    onTestFinished(() => now.mockRestore());
+    vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+    vi.spyOn(loopBudget, "runningShare").mockReturnValue(1);
+    onTestFinished(() => void vi.restoreAllMocks());
     loopBudget.configure({ heartbeatMs: 100, electionTimeoutMs: 1000 });
     const flushes = new FlushBatch();
     const full = { flush: () => void (++flushed < 400 && flushes.refill(full)) };

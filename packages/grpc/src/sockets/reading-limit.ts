@@ -69,10 +69,12 @@ export class ReadingLimit {
     const waiting = this.#waiting
       .splice(0)
       .map((reader) => ({ reader, frames: reader.recentFrames(beganMs) }))
-      .sort((a, b) => a.frames - b.frames);
-    for (const [index, { reader }] of waiting.entries()) {
-      if (index === 0 || this.#ports.now() - beganMs < this.#shareMs) reader.takeTurn();
-      else this.wait(reader);
+      .sort((a, b) => b.frames - a.frames);
+    try {
+      do waiting.pop()?.reader.takeTurn();
+      while (waiting.length > 0 && this.#ports.now() - beganMs < this.#shareMs);
+    } finally {
+      for (const { reader } of waiting) this.wait(reader);
     }
   };
 }

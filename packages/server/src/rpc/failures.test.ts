@@ -52,6 +52,6 @@ test("a hash that was interrupted may be requested again", async () => {
 });
 
 test("a password check that throws gives no token and no details", async () => {
-  const services = authServices({ clock, authentication: { login: diskError } });
+  const services = authServices({ clock, authentication: { login: diskError, refusesLoginEarly: () => false } });
   expect(await failureOf(services, auth.authenticate, { name: "ada", password: "secret" })).toEqual(internalError);
 });

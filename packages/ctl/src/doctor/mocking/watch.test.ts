@@ -138,7 +138,10 @@ test.each([
   ["links", "The cluster works, but needs attention."],
   ["progress", "The cluster needs attention, and not all its members were seen to work."],
 ])("the verdict after a warning of the check %s", (check, verdict) => {
-  const results = [{ check, severity: "warning", message: "", steps: [] }];
+  const results = [
+    { check: "progress", severity: "ok", message: "", steps: [] },
+    { check, severity: "warning", message: "", steps: [] },
+  ];
   expect(diagnosisText({ status: "warning", state: { members: [] }, results })).toContain(`\n${verdict}\n`);
 });
 
