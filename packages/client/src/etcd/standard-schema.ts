@@ -60,7 +60,7 @@ export function parseLater(schema: StandardSchema, value: unknown): unknown {
 
 /** The public methods of zod's schemas that `json` uses. */
 interface ZodSchema extends StandardSchema {
-  safeParse?(value: unknown): unknown;
+  safeParse?(value: unknown, options: { readonly jitless: boolean }): unknown;
   safeParseAsync?(value: unknown): Promise<unknown>;
 }
 
@@ -75,7 +75,8 @@ function isZod(schema: StandardSchema): schema is ZodSchema {
 function throwWhatZodHasCaught(schema: StandardSchema, value: unknown): void {
   if (!isZod(schema)) return;
   try {
-    schema.safeParse?.(value);
+    // The compiled parser of an object fails with a TypeError when the transform of a field returns a promise.
+    schema.safeParse?.(value, { jitless: true });
   } catch (error) {
     if (!/synchronous parse/i.test(String(error))) throw error;
   }
