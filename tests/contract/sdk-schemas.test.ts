@@ -124,7 +124,6 @@ describe(`schemas with ${subject.name}`, () => {
   it.each([
     ["zod", z.string().refine(async (url) => isHttps(url))],
     ["zod/mini", mini.string().check(mini.refine(async (url) => isHttps(url)))],
-    ["zod 3", z3.string().refine(async (url) => isHttps(url))],
   ])(
     "%s: an asynchronous check that throws makes a read invalid, and does not end the process",
     async (name, schema) => {

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
+import { z as z3 } from "zod/v3";
 import { parse, parseLater } from "./standard-schema.js";
 
 const upper = z.string().transform(async (text) => text.toUpperCase());
@@ -33,4 +34,16 @@ describe.each([
     expect(await parse(schema, shape("a"))).toEqual(shape("A"));
     expect(await parseLater(schema, shape("a"))).toEqual(shape("A"));
   });
+});
+
+test("a branch of a union that does not apply refuses no value", async () => {
+  for (const zod of [z, z3]) {
+    const schema = zod.literal("").or(zod.string().transform((url) => new URL(url).href));
+    expect(await parseLater(schema, "")).toBe("");
+  }
+});
+
+test("a deeply nested value is read", async () => {
+  const value = JSON.parse(`${"[".repeat(20_000)}${"]".repeat(20_000)}`);
+  expect((await parseLater(z.any(), value)) === value).toBe(true);
 });

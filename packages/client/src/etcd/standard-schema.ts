@@ -43,9 +43,12 @@ const areSynchronous: WeakMap<StandardSchema, boolean> = new WeakMap();
  * As `parse`, for a caller that can wait. zod's `validate` first tries an asynchronous check synchronously, and drops its
  * promise. If that rejects, the process ends, so one bad stored value would stop every program that reads it. zod's
  * asynchronous parser therefore finds out first whether a check throws. Its result is not used, because it can differ.
+ *
+ * That parser of zod 3 also runs the branches of a union that do not apply, so it would refuse valid values. Only zod 4 has
+ * `_zod`. Source: zod.dev/library-authors.
  */
 export function parseLater(schema: StandardSchema, value: unknown): unknown {
-  if (!isZod(schema) || schema.safeParseAsync === undefined) return parse(schema, value);
+  if (!isZod(schema) || !("_zod" in schema) || schema.safeParseAsync === undefined) return parse(schema, value);
   const parseAndNote = (): unknown => {
     const output = parse(schema, value);
     areSynchronous.set(schema, areSynchronous.get(schema) !== false && !types.isPromise(output));
@@ -55,7 +58,17 @@ export function parseLater(schema: StandardSchema, value: unknown): unknown {
   // That parser also refuses some synchronous schemas, such as zod/mini's records with transformed keys.
   const onThrown = (error: unknown): unknown =>
     /async schemas not supported/i.test(String(error)) ? parseAndNote() : Promise.reject(error);
-  return handled(schema.safeParseAsync(structuredClone(value)).then(parseAndNote, onThrown));
+  const copy = copyOf(value);
+  return copy === undefined ? parseAndNote() : handled(schema.safeParseAsync(copy).then(parseAndNote, onThrown));
+}
+
+/** Undefined for a value that is nested too deeply for the stack. */
+function copyOf(value: unknown): unknown {
+  try {
+    return structuredClone(value);
+  } catch {
+    return undefined;
+  }
 }
 
 /** The public methods of zod's schemas that `json` uses. */
