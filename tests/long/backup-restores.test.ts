@@ -56,6 +56,18 @@ test("founders restore a time or a revision above all earlier restores, and refu
   expect(await state()).toEqual(["2", 2 * step + 2]);
 });
 
+test("founders go back to the history before a forced start only if they name its revision", async () => {
+  const { store, subject, state, history } = await backedUpMember();
+  await subject.stop().then(() => subject.start({ "force-new-cluster": "true", "backup-url": store }));
+  await subject.client.kv.put("a", "5");
+  await until("a backup", 60_000, async () => (await historiesIn(store))[1]);
+  const flags = { "restore-from": store, "restore-history": history };
+  const found = (more) => subject.wipe().then(() => subject.start({ ...flags, ...more }));
+  await expect(found({})).rejects.toThrow(/has ended, and history \w+ has succeeded it.*add --restore-revision=4,/);
+  await found({ "restore-revision": "4" });
+  expect(await state()).toEqual(["4", step + 4]);
+});
+
 test("founders restore a cluster that has gone on beside its copy", async () => {
   const { root, store, subject, backUp, state, history } = await backedUpMember();
   const copy = await Subject.start("ours", join(root, "copy"), { "restore-from": store, "backup-url": store });

@@ -115,16 +115,22 @@ async function refuseStaleChoice(
   const chosen = { history, revision: (choice.revision ?? choice.time) === undefined ? undefined : revision };
   if (chosen.revision === undefined && choice.history === undefined) return;
   for (const successor of standing.histories.filter(({ predecessor }) => predecessor === history.id).reverse()) {
+    const origin = standing.origins.get(successor.id);
     const restored =
-      (await readOrigin(store, standing.origins.get(successor.id), undefined)).revision ??
+      (await readOrigin(store, origin, undefined)).revision ??
       Number(await readText(store, successionNameOf(successor.id, history.id), undefined));
     const { kind, reason } = judgeChoice(standing, chosen, { successor, restored });
     if (kind === "restore") continue;
     const { last, takenAt } = successor.newest;
+    // The flags may be left over even if they were never followed, as when the cluster was recovered instead.
+    const [past, way] =
+      origin?.cause === "force" || origin?.cause === "proof"
+        ? ["has ended", `add --restore-revision=${history.newest.last}`]
+        : ["was restored before", "choose another revision or time"];
     throw new BackupError(
-      `history ${history.id} was restored before, and history ${successor.id} has succeeded it, up to revision ${last} at ` +
+      `history ${history.id} ${past}, and history ${successor.id} has succeeded it, up to revision ${last} at ` +
         `${takenAt.toISOString()}; ${reason}; ` +
-        'to go back deliberately, choose another revision or time, or use "etcdctl backup set-current" or "etcdutl snapshot restore"',
+        `to go back deliberately, ${way}, or use "etcdctl backup set-current" or "etcdutl snapshot restore"`,
     );
   }
 }
