@@ -72,8 +72,13 @@ export class Health {
       this.#noteServingMember(cluster, status);
       update({ cluster, status, updatedAt: new Date(), error: undefined });
     } catch (error) {
+      if (report === undefined) return update({ error });
       // `etcd console` still reports on the other members when its own does not respond.
-      update({ error, ...(report === undefined ? {} : { cluster: this.#merged(report, {}) }) });
+      const cluster = this.#merged(report, {});
+      // A member that has had no quorum since its start refuses everything but the report, which is current.
+      const isLeaderless = viewsIn(cluster).some(({ id, leader }) => id === cluster.servedBy && leader === "0");
+      const isCurrent = isLeaderless && isCode(error, Code.unavailable);
+      update(isCurrent ? { cluster, status: undefined, updatedAt: new Date(), error: undefined } : { cluster, error });
     }
   }
 

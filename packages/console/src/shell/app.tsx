@@ -67,8 +67,8 @@ export function App(): JSX.Element {
 /** Until a member responds, it is not known whether the user has to sign in. */
 function Connecting(): JSX.Element {
   const words = useWords();
-  const { error } = useCell(useConsole().session.health.state);
-  return error !== undefined ? (
+  const { cluster, error } = useCell(useConsole().session.health.state);
+  return cluster !== undefined || error !== undefined ? (
     <ClusterPage />
   ) : (
     <main class="page" id="main">

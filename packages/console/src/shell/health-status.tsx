@@ -50,7 +50,8 @@ export function StaleNotice({ place }: { readonly place: Place }): JSX.Element |
     );
   }
   const isQuarantined = cluster?.members.some(({ id, probe }) => id === cluster.servedBy && probe.view?.isQuarantined);
-  if (!(isQuarantined || api.isLeaderless) || place.page === "cluster" || access === "signed-out") return null;
+  const showsData = place.page !== "cluster" && (access === "open" || access === "signed-in");
+  if (!(isQuarantined || api.isLeaderless) || !showsData) return null;
   return (
     <Notice kind="bad">
       <p>

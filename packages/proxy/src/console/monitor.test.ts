@@ -13,13 +13,14 @@ afterEach(() => {
 
 /** Three members that respond as Go's do with authentication enabled. */
 async function cluster() {
-  const state = { leader: "b", tokensSeenBy: new Set<string>(), report: "{}", metrics: "" };
+  const state = { leader: "b", tokensSeenBy: new Set<string>(), report: "{}", metrics: "", hasServed: true };
   const members: { ID: string; name: string; clientURLs: string[] }[] = [];
   for (const id of ["a", "b", "c"]) {
     const server = createServer(({ url, headers }, response) => {
       if (headers.authorization !== undefined) state.tokensSeenBy.add(id);
       const raft = { id, term: 2, vote: "b", commit: 9, applied: 8, lead: state.leader };
-      if (url === "/debug/vars") response.end(JSON.stringify({ "raft.status": raft }));
+      if (!state.hasServed && url !== "/console/cluster.json") response.writeHead(503).end();
+      else if (url === "/debug/vars") response.end(JSON.stringify({ "raft.status": raft }));
       else if (url === "/console/cluster.json") response.end(state.report);
       else if (url === "/metrics") {
         response.write(id === state.leader ? state.metrics : "");
@@ -75,4 +76,16 @@ test.each([
   const { state, monitor } = await cluster();
   Object.assign(state, responses);
   expect((await monitor.report("token")).members[1]?.probe.view?.backup).toMatchObject(backup);
+});
+
+test("a member that has had no quorum since its start is seen in its report", async () => {
+  const { state, monitor } = await cluster();
+  const own = { kind: "responded", view: { id: "10", leader: "0", connected: [] } };
+  const members = ["10", "11", "12"].map((id) => ({ id, probe: id === "10" ? own : { kind: "failed" } }));
+  Object.assign(state, { hasServed: false, report: JSON.stringify({ servedBy: "10", members }) });
+  servers[1]?.close();
+  expect(await monitor.report(undefined)).toMatchObject({
+    servedBy: "10",
+    members: [{ probe: own }, { id: "11" }, { id: "12" }],
+  });
 });

@@ -23,14 +23,20 @@ export interface EndpointProbe {
   readonly relayed?: readonly MemberView[];
 }
 
+type Report = Pick<ClusterReport, "members" | "servedBy">;
+
+const noReport: Report = { members: [], servedBy: "0" };
+
 /** Never rejects. */
 export async function probeEndpoint(endpoint: URL, send: MemberRequest): Promise<EndpointProbe> {
   try {
-    const reporting = viewsAt(endpoint, send);
+    const reporting = reportAt(endpoint, send);
+    // The report waits as long for a silent peer as this request waits for the report, which is then ready for a second one.
+    const readReport = async (): Promise<Report> => (await reporting) ?? (await reportAt(endpoint, send)) ?? noReport;
     const [variables, metrics, progress] = await Promise.all(
       ["/debug/vars", "/metrics", progressPath].map((path) => fetchText({ url: new ZonedUrl(path, endpoint), send })),
     );
-    if (variables === undefined || metrics === undefined) throw new Error("/debug/vars or /metrics is not served");
+    if (variables === undefined || metrics === undefined) return probeIn(await readReport());
     const peers = knownPeersIn(metrics);
     const isLearner = samples(metrics, "etcd_server_is_learner").length > 0;
     // Go etcd and earlier releases do not report their progress.
@@ -39,23 +45,24 @@ export async function probeEndpoint(endpoint: URL, send: MemberRequest): Promise
       backup: backupIn(metrics),
       ...(progress && { progress: JSON.parse(progress) as ProgressView }),
     };
-    // The report waits as long for a silent peer as this request waits for the report, which is then ready for a second one.
-    return {
-      probe: { kind: "responded", view },
-      peers,
-      isLearner,
-      relayed: (await reporting) ?? (await viewsAt(endpoint, send)) ?? [],
-    };
+    return { probe: { kind: "responded", view }, peers, isLearner, relayed: viewsIn(await readReport()) };
   } catch (error) {
     const message = error instanceof Error ? error.message || String((error as NodeJS.ErrnoException).code) : "";
     return { probe: { kind: "failed", error: message }, peers: [], isLearner: false };
   }
 }
 
+/** A member that has had no quorum since its start serves only the report. Throws if that lacks its view. */
+function probeIn({ members, servedBy }: Report): EndpointProbe {
+  const own = members.find(({ id }) => id === servedBy);
+  if (own?.probe.view === undefined) throw new Error("/debug/vars or /metrics is not served");
+  return { probe: own.probe, peers: members.map(({ id }) => id), isLearner: own.isLearner };
+}
+
 /** Undefined if the request has failed. */
-function viewsAt(endpoint: URL, send: MemberRequest): Promise<readonly MemberView[] | undefined> {
+function reportAt(endpoint: URL, send: MemberRequest): Promise<Report | undefined> {
   return fetchText({ url: new ZonedUrl("/console/cluster.json", endpoint), send })
-    .then((text) => (text === undefined ? [] : viewsIn(JSON.parse(text) as ClusterReport)))
+    .then((text) => ({ ...noReport, ...(JSON.parse(text ?? "{}") as Partial<Report>) }))
     .catch(() => undefined);
 }
 
