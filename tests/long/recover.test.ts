@@ -59,6 +59,7 @@ test("three voters: only root may recover, and no client of the lost writes is m
   for (const text of [`has: revision ${kept}.`, `reach revision ${fence}.`, "The leases (1)", "Nothing proves that"]) {
     expect(plan.out).toContain(text);
   }
+  expect(plan.out).toContain(`--history=${/^History (\w+)/.exec(await listed())[1]}.`);
   expect(plan.out).toContain("add: --lost=m2,m3 --apply");
   expect((await nodes.run([m1], ["recover", "--apply"])).error).toContain("--apply needs --lost");
   expect((await nodes.run([m1], ["recover", "--lost=m2", "--apply"])).error).toContain("not name them: m3;");

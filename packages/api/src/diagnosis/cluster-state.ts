@@ -44,6 +44,8 @@ export interface MemberView {
   readonly appliedIndex: number;
   /** Absent in Go etcd, in releases before 1.5 and with `--memory`. Such a member cannot be the source of a recovery. */
   readonly log?: LogView | undefined;
+  /** The learners that were voters before the last recovery. Absent in Go etcd and in releases before 1.5. */
+  readonly demotedIds?: readonly string[] | undefined;
   /** It has found its data to be damaged. That raises no alarm while other members are healthy. */
   readonly isQuarantined: boolean;
   /** Another version of its data exists, and no majority has decided between them. Absent in Go etcd and earlier releases. */

@@ -31,6 +31,8 @@ export type Finding =
   /** The data of `members` differ from another version, and no majority says which is right. */
   | { readonly kind: "disputed"; readonly members: readonly ReportedMember[] }
   | { readonly kind: "unreachable" | "unstarted" | "quarantined"; readonly member: ReportedMember }
+  /** A recovery has made this voter a learner, and has not promoted it yet. */
+  | { readonly kind: "demoted"; readonly member: ReportedMember }
   /** A learner runs on, although the cluster does not list it. */
   | { readonly kind: "notMember"; readonly member: ReportedMember }
   /** It runs with `--join` and has lost its data. */
@@ -105,6 +107,7 @@ export function findingsIn(reported: ClusterState): readonly Finding[] {
     ...resources.filter(({ isCritical }) => isCritical),
     ...(twoClusters.length > 0 ? [] : strangerFindings(state)),
     ...formerLearners(state).map((member): Finding => ({ kind: "notMember", member })),
+    ...demotedFindings(state),
     ...state.members.flatMap((member) => memberFindings(state, member)),
     ...certificateFindings(state),
     ...progress.filter(({ kind }) => !isSevere(kind)),
@@ -129,6 +132,14 @@ function leadershipFindings(state: ClusterState): readonly Finding[] {
     return [up < quorumOf(voters.length) ? { kind: "noQuorum", up, voters: voters.length } : { kind: "noLeader" }];
   }
   return viewsIn(state).some(({ id, leader }) => id === state.servedBy && leader === "0") ? [{ kind: "isolated" }] : [];
+}
+
+/** One that does not respond cannot be promoted, and is a finding already. */
+function demotedFindings(state: ClusterState): readonly Finding[] {
+  const ids = viewsIn(state).flatMap(({ demotedIds = [] }) => demotedIds);
+  return state.members
+    .filter(({ id, isLearner, probe }) => isLearner && probe.kind === "responded" && ids.includes(id))
+    .map((member) => ({ kind: "demoted", member }));
 }
 
 function memberFindings(state: ClusterState, member: ReportedMember): readonly Finding[] {

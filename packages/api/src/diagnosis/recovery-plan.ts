@@ -18,7 +18,7 @@ export interface RecoveryFacts {
   /** The value of `--max-learners`, which is the same on all members. */
   readonly learnersMax: number;
   /** What the backup store shows of this cluster. It is absent without a store, and if the store does not respond. */
-  readonly backups?: { readonly revision: number; readonly showsLife: boolean } | undefined;
+  readonly backups?: { readonly history: string; readonly revision: number; readonly showsLife: boolean } | undefined;
 }
 
 export interface RecoveryPlan {

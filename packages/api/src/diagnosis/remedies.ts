@@ -1,6 +1,6 @@
 /** What to do about a finding, as steps with the commands to run. */
 
-import { obstacleStep } from "./backups.js";
+import { type BackupFinding, obstacleStep } from "./backups.js";
 import { type ClusterState, nameOf, type RepairState, type ReportedMember, type Rival } from "./cluster-state.js";
 import { damageAdvice, damageStateOf } from "./damage-advice.js";
 import { type Finding, quorumOf } from "./findings.js";
@@ -81,6 +81,8 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
       const text = forRole(words, steps.addFormerLearner, finding.member);
       return [{ text, commands: removeAndAdd(context, finding.member).slice(1) }];
     }
+    case "demoted":
+      return [promotionStep(context, finding.member)];
     case "waiting":
       return waitingSteps(context, finding.member);
     case "unresponsive":
@@ -98,9 +100,9 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
       ];
     case "backupLagging":
     case "backupFailing":
-      return backupSteps(context, finding.member);
+    case "backupMissing":
     case "backupNotRestored":
-      return [obstacleStep(finding.obstacle, words)];
+      return backupSteps(context, finding);
     case "disconnected":
       return linkSteps(context, finding);
     default:
@@ -108,10 +110,22 @@ function stepsFor(finding: Finding, context: RemedyContext): readonly Step[] {
   }
 }
 
-/** An error of the store has a code. The refusal to write beside another cluster's backups has none. */
-function backupSteps(context: RemedyContext, member: ReportedMember): readonly Step[] {
+/** The members that report the demotion have the route of `etcdctl recover`. */
+function promotionStep(context: RemedyContext, { id }: ReportedMember): Step {
+  const members = context.state.members.filter(({ probe }) => probe.view?.demotedIds?.includes(id));
+  return { text: context.words.steps.finishRecovery, commands: [etcdctlFor(context, members, "recover --apply")] };
+}
+
+function backupSteps(context: RemedyContext, finding: Extract<BackupFinding, { member: unknown }>): readonly Step[] {
   const { steps } = context.words;
-  const { errorCode, isFailing, failures = 0 } = member.probe.view?.backup ?? {};
+  if (finding.kind === "backupNotRestored") return [obstacleStep(finding.obstacle, context.words)];
+  if (finding.kind === "backupMissing") {
+    const without = context.state.members.filter(({ probe }) => probe.view?.backup?.kind !== "continuous");
+    const moves = moveLeaderSteps(context, without).map((step) => ({ ...step, text: steps.moveLeaderToBackup }));
+    return [...moves, { text: steps.addBackupFlag, commands: [] }];
+  }
+  const { errorCode, isFailing, failures = 0 } = finding.member.probe.view?.backup ?? {};
+  // An error of the store has a code. The refusal to write beside another cluster's backups has none.
   if (errorCode !== undefined) return [{ text: steps.repairStore, commands: [] }];
   const begin = etcdctl(context, `backup ${variable("BACKUP_URL")} --new-history`);
   return [

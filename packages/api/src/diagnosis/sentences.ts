@@ -40,6 +40,8 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
       return words.foundUnreachable(name);
     case "notMember":
       return words.foundNotMember(nameAndUrlOf(finding.member));
+    case "demoted":
+      return words.foundDemoted(name);
     case "waiting":
       return words.foundWaiting(name);
     case "quarantined":
@@ -63,9 +65,8 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
     case "backupLagging":
       return words.foundBackupLagging(name, Math.round(finding.seconds));
     case "backupNotRestored":
-      return finding.obstacle.kind.startsWith("restore-")
-        ? words.foundRestoreFlags(name)
-        : words.foundBackupNotCurrent(name, finding.obstacle.history);
+      if (finding.obstacle.kind.startsWith("restore-")) return words.foundRestoreFlags(name);
+      return words.foundBackupNotCurrent(name, finding.obstacle.history);
     case "backupsDiffer":
       return words.foundBackupsDiffer(finding.flag, groupsText(finding.groups));
     case "backupFailing":

@@ -42,6 +42,8 @@ export const diagnosisWords = {
   foundUnreachable: (member: string): string => `${member} is unreachable.`,
   foundNotMember: (member: string): string =>
     `${member} is no member of this cluster, but still runs with its old data. The voters were restored without it, or it was removed. Clients that use it fail or read old data.`,
+  foundDemoted: (member: string): string =>
+    `The last recovery is not finished: ${member} was a voter, and is still a learner. It does not vote, and refuses most requests.`,
   foundWaiting: (member: string): string => `${member} runs without usable data, and waits to rejoin the cluster.`,
   foundQuarantined: (member: string): string =>
     `${member} is quarantined: its data is damaged, and it refuses reads and writes. Clients must use other members.`,
@@ -67,7 +69,7 @@ export const diagnosisWords = {
     `These groups of members differ in ${flag}: ${groups}. The backups therefore depend on who leads. Give all members the same value.`,
   foundBackupFailing: (member: string): string => `The last scheduled backup of ${member} failed. Its log says why.`,
   foundBackupMissing: (member: string): string =>
-    `The continuous backup has stopped, because the leader ${member} has no --backup-url. Give the flag to all members. Go etcd has no such flag: if it leads, make another member the leader with etcdctl move-leader.`,
+    `The continuous backup has stopped, because the leader ${member} has no --backup-url.`,
   foundSlowDisk: (time: string): string =>
     `WAL fsync latency is ${time}. Every write waits for it; it should be below 10 ms.`,
   foundStalled: (member: string, time: string): string =>
@@ -270,6 +272,10 @@ export const diagnosisWords = {
       'Look for "rejected connection" in the logs of both, which gives the reason (docs/incidents/connections.md).',
     synchronizeClocks:
       "Synchronize the clocks. Consensus does not depend on them, but certificates, signed tokens and the times of backups do.",
+    finishRecovery:
+      'Unless "etcdctl recover" is still running, finish the recovery. This only promotes the former voters:',
+    moveLeaderToBackup: "Make a member that has the flag the leader:",
+    addBackupFlag: "Give --backup-url to all members. Go etcd has no such flag, so the backup stops whenever it leads.",
     startOrRemove: "Start it with --initial-cluster-state=existing. Or remove it:",
   },
 };

@@ -171,6 +171,10 @@ export const healthWords = {
     (member) => `${member} 已被隔离：其数据已损坏，不再处理读写。客户端需要改用其他成员。`,
   ),
   foundWaiting: both(english.foundWaiting, (member) => `${member} 正在运行，但没有可用的数据，正等待重新加入集群。`),
+  foundDemoted: both(
+    english.foundDemoted,
+    (member) => `上一次恢复尚未完成：${member} 原是投票成员，现在仍是 learner。它不参与投票，并拒绝大多数请求。`,
+  ),
   foundUnstarted: both(english.foundUnstarted, (member) => `${member} 已添加，但从未启动。`),
   foundUnresponsive: both(
     english.foundUnresponsive,
@@ -215,8 +219,7 @@ export const healthWords = {
   foundBackupFailing: both(english.foundBackupFailing, (member) => `${member} 最近一次定时备份失败，原因见其日志。`),
   foundBackupMissing: both(
     english.foundBackupMissing,
-    (member) =>
-      `持续备份已停止：leader ${member} 没有设置 --backup-url。请为所有成员设置该参数。Go etcd 没有该参数：如果它是 leader，请用 etcdctl move-leader 让其他成员成为 leader。`,
+    (member) => `持续备份已停止：leader ${member} 没有设置 --backup-url。`,
   ),
   foundSlowDisk: both(
     english.foundSlowDisk,
@@ -494,6 +497,9 @@ export const healthWords = {
     checkPeerCertificates:
       '请在双方的日志中查找 "rejected connection"，其中有具体原因（docs/incidents/connections.md）。',
     synchronizeClocks: "请同步时钟。共识不依赖时钟，但证书、签名令牌和备份的时间依赖它。",
+    finishRecovery: "除非“etcdctl recover”仍在运行，否则请完成恢复。此命令只会提升原来的投票成员：",
+    moveLeaderToBackup: "请让设置了该参数的成员成为 leader：",
+    addBackupFlag: "请为所有成员设置 --backup-url。Go etcd 没有该参数，因此它担任 leader 时备份会停止。",
     startOrRemove: "请用 --initial-cluster-state=existing 启动它，或将其移除：",
   }),
   addCertificates: both(

@@ -1,6 +1,7 @@
 import { diagnosisWords, waitingToJoin } from "@etcd-ts/api/internal";
 import { expect, test } from "vitest";
 import { checkAvailability } from "./availability.js";
+import { checkCertificates } from "./resources.js";
 
 const wiped = { kind: "failed", error: waitingToJoin };
 
@@ -67,6 +68,51 @@ test("a leader without the continuous backup of the other members is critical", 
   expect(JSON.parse(resultsFor([leader, follower]))).toContainEqual(
     expect.objectContaining({ check: "backup", severity: "critical" }),
   );
+});
+
+test("leadership is moved from a member without the continuous backup to one with it", () => {
+  const probes = ["1", "2", "3"].map((id) => running(id, "1", ["1", "2", "3"], 3));
+  probes[2].view.backup = { kind: "continuous", lagSeconds: 0 };
+  const { steps } = JSON.parse(resultsFor(probes)).find(({ check }) => check === "backup");
+  expect(steps[0].commands).toEqual([expect.stringMatching(/ move-leader 3$/)]);
+});
+
+test("an endpoint of another cluster has steps, and the first changes nothing", () => {
+  const results = JSON.parse(resultsFor([running("1", "1", [], 1)], [{ endpoint: "a", ...running("9", "9", [], 1) }]));
+  expect(results.find(({ check }) => check === "endpoints")).toMatchObject({
+    severity: "critical",
+    steps: [{ text: expect.stringMatching(/^Run doctor/) }, { text: diagnosisWords.steps.chooseCluster }],
+  });
+});
+
+test("only a learner that a recovery has demoted is a warning, with the command that promotes it", () => {
+  const probes = ["1", "2", "3", "4"].map((id) => running(id, "1", ["1", "2", "3", "4"], 1));
+  probes[2].view.replica = { lagSeconds: 0 };
+  const warnings = (voterCount) =>
+    JSON.parse(resultsFor(probes, [], voterCount)).filter(({ check }) => check === "members" || check === "replicas");
+  expect(warnings(1)).toEqual([]);
+  probes[0].view.demotedIds = ["2"];
+  expect(warnings(1)).toMatchObject([
+    {
+      severity: "warning",
+      message: expect.stringContaining("m2 was a voter"),
+      steps: [{ commands: [expect.stringMatching(/ recover --apply$/)] }],
+    },
+  ]);
+  // A member that is behind still names the voter that has been promoted.
+  expect(warnings(2)).toEqual([]);
+});
+
+test.each([
+  ["remote error: tls: expired certificate", ["critical"], "TLS handshake fails"],
+  ["remote error: tls: unknown certificate authority", [], "TLS handshake fails"],
+  ["no response within 5s", [], "frozen or overloaded"],
+])("a connected member that fails with %j has the certificate results %j", (error, severities, advice) => {
+  const probe = { kind: "failed", error };
+  const [{ steps }] = JSON.parse(resultsFor([running("1", "1", ["2"], 2), probe])).slice(1);
+  expect(steps).toMatchObject([{ text: expect.stringContaining(advice) }]);
+  const context = { state: { members: [{ id: "2", name: "m2", probe }] }, words: diagnosisWords };
+  expect(checkCertificates([], context, 0).map(({ severity }) => severity)).toEqual(severities);
 });
 
 test("a backup history that is still waiting after the survey is critical", () => {

@@ -21,7 +21,8 @@ import {
   sentence,
   viewsIn,
 } from "@etcd-ts/api/internal";
-import { askMembers, closedConnectionsCause, closedConnectionsSteps, noMember } from "./no-member.js";
+import { isCertificateRefused } from "./endpoint-probe.js";
+import { askMembers, checkTls, closedConnectionsCause, closedConnectionsSteps, noMember } from "./no-member.js";
 import { type CheckResult, result } from "./result.js";
 import { checkAllDamaged } from "./salvage.js";
 import { isSameAddress, type Survey } from "./survey.js";
@@ -56,6 +57,9 @@ const checkNames: Partial<Record<Finding["kind"], string>> = {
   backupsDiffer: "backup",
 };
 
+const checkOtherSide =
+  "Run doctor with that endpoint alone, to see its cluster. If that is another cluster that you mean to keep, take the endpoint out of your clients' settings. Otherwise the cluster has split, as when a lost majority returns after a recovery, so take the next step.";
+
 export function checkAvailability(survey: Survey, shared: RemedyContext): readonly CheckResult[] {
   const { state } = survey;
   if (viewsIn(state).length === 0) return [noMember(survey)];
@@ -71,7 +75,9 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
     const error = errorOf(finding);
     // The other remedies need a member with intact data.
     const remedy = allDamaged === undefined && hasRemedy(findings, index) ? remedyFor(finding, context) : [];
-    const steps = state.isProxied && remedy.length > 0 ? [{ text: askMembers, commands: [] }] : remedy;
+    const isOfTls = isCertificateRefused({ error });
+    const instead = state.isProxied ? askMembers : isOfTls ? checkTls : undefined;
+    const steps = instead !== undefined && remedy.length > 0 ? [{ text: instead, commands: [] }] : remedy;
     if (finding.kind === "waiting") {
       return result("members", "warning", `${nameOf(finding.member)} does not take part: ${error}.`, ...steps);
     }
@@ -119,8 +125,9 @@ function checkEndpoints({ given, state }: Survey): readonly CheckResult[] {
     )?.view;
     if (stranger !== undefined) {
       if (formerLearners(state).some(({ id }) => id === stranger.id)) return [];
+      const steps = [checkOtherSide, diagnosisWords.steps.chooseCluster].map((text) => ({ text, commands: [] }));
       const message = `${endpoint} ${probe.isProxy ? "leads to" : "is"} member ${formatId(stranger.id)}, which does not belong to this cluster. Clients that use both see different data.`;
-      return [result("endpoints", "critical", message)];
+      return [result("endpoints", "critical", message, ...steps)];
     }
     if (probe.closesConnections) {
       const message = `${endpoint} closes new connections at once. ${closedConnectionsCause}`;
@@ -146,7 +153,9 @@ function checkEndpoints({ given, state }: Survey): readonly CheckResult[] {
   }
   if (given.some(({ members }) => members !== undefined) || state.members.every(({ name }) => name !== ""))
     return results;
-  const why = "With authentication on, it needs a client certificate, or --user and a quorum";
+  const why = given.some(({ deniesRecovery }) => deniesRecovery)
+    ? "Without a quorum, --user=root or the certificate of a user with the root role gives the names"
+    : "With authentication on, it needs a client certificate, or --user and a quorum";
   const roles = given.some(({ report }) => report !== undefined)
     ? ""
     : " A learner that is not among the endpoints is counted as a voter.";

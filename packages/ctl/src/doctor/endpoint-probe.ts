@@ -85,7 +85,7 @@ export function mayNeedTls({ error = "" }: EndpointProbe): boolean {
 }
 
 /** The words are those of OpenSSL and of Go's TLS, which etcdctl prints for its own failed handshake. */
-export function isCertificateRefused({ error = "" }: EndpointProbe): boolean {
+export function isCertificateRefused({ error = "" }: Pick<EndpointProbe, "error">): boolean {
   return /x509: |remote error: tls: |alert (unknown ca|[a-z ]*certificate)/.test(error);
 }
 

@@ -61,10 +61,7 @@ export function noMember({ given, state }: Survey): CheckResult {
     );
   }
   if (given.some(isCertificateRefused)) {
-    return critical(
-      silence,
-      "An endpoint accepts connections, but the TLS handshake fails, which usually means that a certificate is refused. Check --cacert, --cert and --key, the names in --endpoints, and whether a certificate has expired (docs/incidents/connections.md).",
-    );
+    return critical(silence, checkTls);
   }
   if (given.some(mayNeedTls)) {
     return critical(
@@ -83,6 +80,9 @@ export function noMember({ given, state }: Survey): CheckResult {
     "Change no data directory until you know the cause. docs/incidents/quorum.md#no-member-responds says when to salvage the data or restore a backup.",
   );
 }
+
+export const checkTls =
+  "An endpoint accepts connections, but the TLS handshake fails, which usually means that a certificate is refused. Check --cacert, --cert and --key, the names in --endpoints, and whether a certificate has expired (docs/incidents/connections.md).";
 
 export const askMembers = "Run doctor again with the members' own client URLs as --endpoints, in place of the proxy's.";
 

@@ -54,3 +54,21 @@ test.each([
   expect(JSON.parse(diagnosisJson(diagnosis))).toMatchObject({ status: "healthy", isSeenWorking });
   expect(diagnosisText(diagnosis)).toContain(verdict);
 });
+
+test.each([
+  ["critical", ["backup", "endpoints"], "endpoints"],
+  ["critical", ["quorum", "endpoints"], "endpoints"],
+  ["critical", ["backup", "disk"], "disk"],
+  ["critical", ["replicas", "backup", "certificates"], "certificates"],
+  ["critical", ["quorum", "disk"], "quorum"],
+  ["warning", ["founders", "members", "endpoints"], "members"],
+  ["warning", ["compaction", "backup", "versions"], "backup"],
+])("of the %s problems %j, the worst is %s", (status, checks, worst) => {
+  const all = [result("identity", "ok", "It is fine."), ...checks.map((check) => result(check, status, "It fails."))];
+  expect(diagnosisText({ status, state, results: all })).toContain(`Worst problem (${worst})`);
+});
+
+test("a check that has found a problem is not said to be unchecked", () => {
+  const unknown = ["alarms", "quota", "links"].map((check) => result(check, "unknown", "A part is not known."));
+  expect(diagnosisText({ ...incident, results: [...results, ...unknown] })).toContain("Not checked: links.\n");
+});

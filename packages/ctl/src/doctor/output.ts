@@ -37,6 +37,8 @@ const sentenceColumnsMax = 120;
 /** A terminal that is too narrow for the table loses these, in this order. */
 const optionalHeads = ["version", "id", "term", "commit index"];
 const order: readonly Severity[] = ["ok", "unknown", "critical", "warning"];
+/** The problems that these checks find do not stop the voters. The least urgent comes last. */
+const lesserChecks = ["replicas", "backup", "compaction", "leader", "learners", "settings", "founders", "versions"];
 
 /**
  * `columns` is the width of the terminal. Without one, every result is a line of its own that begins with
@@ -51,7 +53,10 @@ export function diagnosisText({ status, state, results }: Diagnosis, columns?: n
     ...sorted.flatMap((each) => (isBrief && each.severity === "ok" ? [] : resultLines(each, width))),
     "",
     ...wrap("", verdictOf(status, results), width),
-    ...worstLines(sorted, width),
+    ...worstLines(
+      results.filter(({ severity }) => severity === status),
+      width,
+    ),
   ];
   return `${memberTable(state, columns)}${lines.map(printable).join("\n")}\n`;
 }
@@ -106,9 +111,15 @@ function resultLines({ check, severity, message, steps }: CheckResult, width: nu
   ];
 }
 
-/** Of several problems of one severity, an earlier one is the more likely cause of the others. */
-function worstLines(sorted: readonly CheckResult[], width: number): readonly string[] {
-  const worst = sorted.find(({ severity }) => severity === "critical" || severity === "warning");
+/** Two clusters come first, because every other remedy depends on which of them stays. */
+function rankOf({ check, severity }: CheckResult): number {
+  const isSplit = severity === "critical" && (check === "identity" || check === "endpoints");
+  return isSplit ? -2 : lesserChecks.indexOf(check);
+}
+
+/** The problems have one severity. Of those with the same rank, an earlier one is the more likely cause of the others. */
+function worstLines(problems: readonly CheckResult[], width: number): readonly string[] {
+  const [worst] = problems.toSorted((a, b) => rankOf(a) - rankOf(b));
   if (worst === undefined) return [];
   const [step] = worst.steps;
   const [sentence = ""] = worst.message.split(/(?<=\.) /);
@@ -138,7 +149,9 @@ function wrap(prefix: string, text: string, width: number, indent = prefix.lengt
 
 /** A cluster is said to be healthy, or to work, only if it was seen to work. */
 function verdictOf(status: Diagnosis["status"], results: readonly CheckResult[]): string {
-  const unknown = [...new Set(results.filter(has("unknown")).map(({ check }) => check))];
+  const checksWith = (level: Severity): string[] => results.filter(has(level)).map(({ check }) => check);
+  const failed = [...checksWith("critical"), ...checksWith("warning")];
+  const unknown = [...new Set(checksWith("unknown"))].filter((check) => !failed.includes(check));
   const verdict = (isSeenWorking(results) ? verdicts : unseenVerdicts)[status];
   return unknown.length === 0 ? verdict : `${verdict} Not checked: ${unknown.join(", ")}.`;
 }

@@ -7,6 +7,7 @@ import {
   describeValidity,
   formatDate,
   groupOf,
+  nameOf,
   type RemedyContext,
   type Resource,
   remedyFor,
@@ -66,10 +67,23 @@ export function checkCertificates(
       return result("certificates", severity, describeValidity(use.owner, use, words), step);
     }),
   ];
+  if (!problems.some(({ severity }) => severity === "critical")) problems.push(...checkHandshakes(context));
   const all = [...usesIn(state).filter(({ resource }) => groupOf(resource).check === "certificates"), ...own];
   if (problems.length > 0 || all.length === 0) return problems;
   const first = formatDate(Math.min(...all.map(({ limit }) => limit)));
   return [result("certificates", "ok", `The first of ${all.length} certificates expires at ${first}.`)];
+}
+
+/** A member whose client CA has expired refuses doctor too, so it cannot report that itself. */
+function checkHandshakes({ state }: RemedyContext): readonly CheckResult[] {
+  const names = state.members
+    .filter(({ probe: { error = "" } }) => /expired certificate|certificate (has )?expired/.test(error))
+    .map(nameOf);
+  if (names.length === 0) return [];
+  const message = `TLS connections to ${names.join(", ")} fail, because a certificate has expired or is not valid yet.`;
+  const text =
+    "Check the dates of the --trusted-ca-file and the --cert-file of each of them, and their clocks. Replace the file that has expired (docs/incidents/connections.md).";
+  return [result("certificates", "critical", message, { text, commands: [] })];
 }
 
 /** Members that agree get no result. */

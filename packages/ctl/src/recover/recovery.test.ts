@@ -149,3 +149,29 @@ test.each([
 ])("the plan says what is lost if the survivors are %s", (_, members, sentence) => {
   expect(planOf(...members)).toContain(sentence);
 });
+
+test.each([
+  ["an earlier release", { log: undefined }, "restart it with this release on its data directory"],
+  ["a member with --memory", { log: undefined, demotedIds: [] }, "because it has no data directory.\n"],
+  ["a quarantined member", { log: undefined, isQuarantined: true }, "copy its data directory first"],
+])("the plan says how to keep the writes of %s", (_, view, advice) => {
+  expect(planOf(up("1"), up("2", view), down("3"), down("4"))).toContain(advice);
+});
+
+test("the plan names the history that has the later keys", () => {
+  const survey = { ...surveyOf([up("1"), down("2")]), backups: { history: "87a6429a", revision: 10 } };
+  expect(planText(planRecovery(survey), survey)).toContain("the flag --history=87a6429a.");
+});
+
+test.each([
+  ["root's", true, "--lost=m2,m3"],
+  ["another user's", false, "--user=root or the certificate of a user with the root role"],
+])("doctor asks a restarted survivor for the names with %s certificate", async (_, isRoot, advice) => {
+  const full = surveyOf([up("1"), down("2"), down("3")]);
+  const members = full.report.members.map((member) => ({ ...member, name: "", peerUrls: [] }));
+  const response = isRoot ? full : { kind: "failed", code: "denied", reason: "" };
+  const endpoint = await portWith(() => response, { ...full.report, members, isRedacted: true });
+  const survey = await surveyCluster(connectedTo([endpoint], { tls: { cert: "a certificate" } }), () => {});
+  expect(JSON.stringify(checkAvailability(survey, { state: survey.state, words: diagnosisWords }))).toContain(advice);
+  expect(survey.given[0].wantsCredentials).toBe(!isRoot);
+});

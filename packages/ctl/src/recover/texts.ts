@@ -61,15 +61,9 @@ function warningsOf(plan: RecoveryPlan, survey: RecoverySurvey, keptRevisionMax:
   const { leaseCount, backups, backupError } = survey;
   const { log, isDisputed } = plan.source.probe.view ?? {};
   const warnings = plan.mayHoldMore.map((member) => {
-    const { isQuarantined, committedIndex = 0 } = member.probe.view ?? {};
-    const why =
-      isQuarantined === true
-        ? "it is quarantined"
-        : member.probe.view?.log
-          ? "it is not intact"
-          : "it is Go etcd or an earlier release";
+    const { committedIndex = 0 } = member.probe.view ?? {};
     const holds = committedIndex > (log?.lastIndex ?? 0) ? "holds" : "may hold";
-    return `${labelOf(member)} ${holds} writes that the source lacks, but cannot be the source, because ${why}. To keep them, copy its data directory first.`;
+    return `${labelOf(member)} ${holds} writes that the source lacks, but cannot be the source, because ${obstacleOf(member)}`;
   });
   if (isDisputed === true) warnings.push('The data of the source are disputed. Run "etcdctl doctor" first.');
   if (leaseCount > 0) {
@@ -77,11 +71,22 @@ function warningsOf(plan: RecoveryPlan, survey: RecoverySurvey, keptRevisionMax:
     warnings.push(`The leases (${leaseCount}) get their whole time again. ${effect}`);
   }
   if (backups !== undefined && backups.revision > keptRevisionMax) {
-    warnings.push(`The backups reach revision ${backups.revision}. You can restore later keys from them afterwards.`);
+    const way = `To restore later keys afterwards, give "etcdctl backup restore" the flag --history=${backups.history}.`;
+    warnings.push(`The backups reach revision ${backups.revision}. ${way}`);
   }
   if (backupError !== undefined)
     warnings.push(`The backup store was not checked for a living majority: ${backupError}`);
   return warnings;
+}
+
+/** Why a survivor cannot be the source, and how to keep its writes. */
+function obstacleOf({ probe: { view } }: ReportedMember): string {
+  const copy = "To keep them, copy its data directory first.";
+  if (view?.isQuarantined === true) return `it is quarantined. ${copy}`;
+  if (view?.log !== undefined) return `it is not intact. ${copy}`;
+  // This release gives `demotedIds`, and gives no log only with `--memory`.
+  if (view?.demotedIds !== undefined) return "it has no data directory.";
+  return "it is Go etcd or an earlier release. To keep them, first restart it with this release on its data directory, and print the plan again.";
 }
 
 export function applyAdvice({ lost }: RecoveryPlan, { report }: RecoverySurvey): string {

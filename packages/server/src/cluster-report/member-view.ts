@@ -36,6 +36,7 @@ export function trackMemberView(member: Member): () => MemberView {
       committedIndex: member.committedIndex,
       appliedIndex: member.appliedIndex,
       log: logViewOf(member),
+      demotedIds: member.membership.demotedIds().map(String),
       isQuarantined: member.quarantine.isActive,
       isDisputed: member.quarantine.data.isDisputed,
       repair: member.quarantine.repairState,
