@@ -2,11 +2,12 @@
 
 import { execFile } from "node:child_process";
 import { mkdirSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import type { Member } from "../../harness/member.js";
-import { foreignPrograms } from "../../harness/repository.js";
+import { repository } from "../../harness/repository.js";
 import { Desk, hindrances, memberRow } from "./desk.js";
 
 const patience = { timeout: 60_000 };
@@ -61,7 +62,8 @@ describe.each(["ours", "Go"])("%s", (kind) => {
     await screenshot(page, `${kind}-nospace`);
     const commands = await page.locator(".verdict li", { hasText: "NOSPACE" }).locator("code").allTextContents();
     expect(commands).toHaveLength(3);
-    const env = { PATH: `${foreignPrograms}:/usr/bin:/bin` };
+    // Go's etcdctl has no `compaction --at-least`.
+    const env = { PATH: `${join(repository, "bin")}:${dirname(process.execPath)}:/usr/bin:/bin` };
     await promisify(execFile)("sh", ["-ec", commands.join("\n")], { env });
     await healthy(page);
   });
