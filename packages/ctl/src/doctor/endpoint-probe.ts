@@ -66,7 +66,14 @@ export interface EndpointProbe {
 type Parts = Omit<EndpointProbe, "endpoint">;
 
 /** After these, gRPC would only wait for its own time limit. */
-const unreachableCodes = ["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH", "ENOTFOUND", "EAI_AGAIN", "ABORT_ERR"];
+export const unreachableCodes: readonly string[] = [
+  "ECONNREFUSED",
+  "EHOSTUNREACH",
+  "ENETUNREACH",
+  "ENOTFOUND",
+  "EAI_AGAIN",
+  "ABORT_ERR",
+];
 
 const reasonLengthMax = 1000;
 

@@ -8,7 +8,7 @@ import { Recovery } from "./recovery.js";
 import { planText, resultText } from "./texts.js";
 
 const down = (id) => ({
-  ...{ id, name: `m${id}`, peerUrls: [`http://p${id}`], clientUrls: [], isLearner: false },
+  ...{ id, name: `m${id}`, peerUrls: [`unix://p${id}`], clientUrls: [], isLearner: false },
   probe: { kind: "failed", error: "" },
 });
 

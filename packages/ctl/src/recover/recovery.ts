@@ -40,7 +40,7 @@ export class Recovery {
   }
 
   async run({ lost, applies }: RecoveryOptions): Promise<void> {
-    const { endpoint, survey, plan } = await this.#plan(lost);
+    const { endpoint, survey, plan, warnings } = await this.#plan(lost);
     if (plan.kind === "refused") {
       if (plan.code !== "quorum" || !isResumed(survey, lost)) throw new ExitError(ExitCode.error, plan.reason);
       if (applies) return this.#finish({ endpoint, survey });
@@ -49,7 +49,7 @@ export class Recovery {
         waiting && `These members were voters, and wait to be promoted: ${waiting}. To do that, add --apply.\n`;
       return this.#io.out(`The cluster has been recovered.\n${rest}`);
     }
-    this.#io.out(planText(plan, survey));
+    this.#io.out(planText(plan, survey, warnings));
     if (!applies) return this.#io.out(applyAdvice(plan, survey));
     if (lost === undefined) throw badArguments("--apply needs --lost, with the names or IDs of the lost members");
     const revision = await this.#apply(endpoint, plan, lost);

@@ -13,12 +13,15 @@ import {
 import { ExitCode, ExitError } from "@etcd-ts/cli";
 import type { Connected } from "../context.js";
 import { type EndpointProbe, httpUrlOf, probeEndpoint, probeHttp } from "../doctor/endpoint-probe.js";
+import { askPeerPorts, type PeerPort } from "./peer-ports.js";
 import { callRoute } from "./route.js";
 
 export interface Surveyed {
   /** The survey is from the member at this endpoint. That is the source, if there is one. */
   readonly endpoint: string;
   readonly survey: RecoverySurvey;
+  /** Signs of life of silent members that are too doubtful for a refusal. */
+  readonly warnings?: readonly string[];
 }
 
 /** Clusters have up to nine members, with one or two URLs each. */
@@ -33,12 +36,18 @@ export async function surveyForRecovery(connected: Connected): Promise<Surveyed>
     // The survivors may reach fewer members than this machine does, and they get no view from Go etcd.
     const unseen = first.survey.report.members.filter(({ probe }) => probe.view === undefined);
     const advertised = unseen.flatMap(({ clientUrls }) => clientUrls).slice(0, advertisedUrlsMax);
-    const [probes, others] = await Promise.all([probesAt(endpoints, connected), probesAt(advertised, connected)]);
+    const [probes, others, ports] = await Promise.all([
+      probesAt(endpoints, connected),
+      probesAt(advertised, connected),
+      askPeerPorts(first.survey.report, connected),
+    ]);
     const given = [...probes, ...arrived.map((each) => ({ ...each, view: ownView(each), report: each.survey.report }))];
     await refuseSeveralClusters(given, first.survey.report, connected);
     const { endpoint, survey } = await atSource(arrived, connected);
-    const report = withViews(survey.report, given, others);
-    return { endpoint, survey: { ...survey, report } };
+    const report = withViews(survey.report, given, others, ports);
+    const silent = report.members.filter(({ probe }) => probe.kind !== "responded");
+    const warnings = ports.flatMap(({ id, warning }) => (silent.some((each) => each.id === id) && warning) || []);
+    return { endpoint, survey: { ...survey, report }, warnings };
   } finally {
     abandon.abort();
   }
@@ -122,10 +131,12 @@ function withViews(
   report: ClusterReport,
   given: readonly EndpointProbe[],
   others: readonly EndpointProbe[],
+  ports: readonly PeerPort[],
 ): ClusterReport {
   const members = report.members.map((member): ReportedMember => {
     const view = member.probe.view ?? [...given, ...others].find(({ view }) => view?.id === member.id)?.view;
-    return view === undefined ? member : { ...member, probe: { kind: "responded", view } };
+    if (view !== undefined) return { ...member, probe: { kind: "responded", view } };
+    return { ...member, probe: ports.find(({ id, probe }) => id === member.id && probe)?.probe ?? member.probe };
   });
   const outsiders = [...new Map(given.map((each) => [each.view?.id, each])).values()].flatMap(
     ({ endpoint, view }): ReportedMember[] => {

@@ -15,7 +15,7 @@ import {
   viewsIn,
 } from "@etcd-ts/api/internal";
 
-export function planText(plan: RecoveryPlan, survey: RecoverySurvey): string {
+export function planText(plan: RecoveryPlan, survey: RecoverySurvey, warnings: readonly string[] = []): string {
   const { source, lost, kept, dropped } = plan;
   const members = [
     line(source, `is the source, and leads${source.isLearner ? ". It becomes a voter, and stays one" : ""}`),
@@ -31,7 +31,7 @@ export function planText(plan: RecoveryPlan, survey: RecoverySurvey): string {
   const effects = [
     `The cluster keeps every write that ${labelOf(source)} has: revision ${revision}${more}. ${lossText(plan, pending)}`,
     "The revision jumps ahead and all history is compacted, so clients that watch have to read again.",
-    ...warningsOf(plan, survey, revision + pending).map((warning) => `Warning: ${warning}`),
+    ...[...warningsOf(plan, survey, revision + pending), ...warnings].map((warning) => `Warning: ${warning}`),
   ];
   const doubt =
     "Nothing proves that the silent members are dead. If they still run and are only cut off from here, a recovery\n" +

@@ -1,0 +1,82 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { absenceHeader } from "@etcd-ts/api/internal";
+import { expect, onTestFinished, test } from "vitest";
+import { Recovery } from "./recovery.js";
+
+function viewOf(id, more = {}) {
+  const raft = { term: 2, vote: "0", leader: "0", lastLeader: "0", committedIndex: 9, appliedIndex: 9, revision: 5 };
+  const log = { lastIndex: 9, lastTerm: 2, leaderlessTimeouts: 10 };
+  return { id, clusterId: "10", memberIds: ["1", "2", "3"], connected: [], alarms: [], ...raft, log, ...more };
+}
+
+/** `respond` returns the status, the body and the headers, or nothing to drop the connection. */
+async function listen(respond) {
+  const server = createServer((request, response) => {
+    const [status, body, headers] = respond(request) ?? [];
+    if (status === undefined) return response.destroy();
+    response.writeHead(status, { "content-type": "application/json", ...headers });
+    response.end(typeof body === "string" ? body : JSON.stringify(body));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  return { server, url: `http://127.0.0.1:${server.address().port}` };
+}
+
+/** The plan or the refusal for the loss of m2, m3 and m4, of which m2 has the peer URL. */
+async function planWith(peerUrl, survivors = []) {
+  const member = (id, probe, peerUrls = []) => ({ id, name: `m${id}`, peerUrls, clientUrls: [], probe });
+  const failed = { kind: "failed", error: "" };
+  const members = [
+    member("1", { kind: "responded", view: viewOf("1") }),
+    ...[member("2", failed, [peerUrl]), member("3", failed), member("4", failed)],
+    ...survivors.map((probe) => member("5", probe)),
+  ];
+  const report = { clusterId: "10", servedBy: "1", members };
+  const survey = { kind: "survey", learnersMax: 1, leaseCount: 0, report };
+  const { url } = await listen(({ method }) => (method === "POST" ? [200, survey] : [404, ""]));
+  const connected = { endpoints: [url], timed: { timeoutMs: 60_000 }, login: { username: "root", password: "secret" } };
+  let text = "";
+  const out = (line) => {
+    text += line;
+  };
+  await new Recovery({ out }, connected).run({ lost: ["m2", "m3", "m4"], applies: false }).catch(out);
+  return text;
+}
+
+const goEtcd =
+  (clusterId, clientURLs) =>
+  ({ url }) =>
+    url === "/members" ? [200, [{ id: 2, clientURLs }], { "x-etcd-cluster-id": clusterId }] : [404, ""];
+const refusal = /^ExitError: m2 is named as lost, but responds with data/;
+const warning = /^Plan:.*Warning: m2 may still run, because something responds at its peer URL http.*--apply/s;
+const plain = /^Plan:(?!.*Warning)/s;
+
+test.each([
+  ["the member", () => [200, viewOf("2")], refusal],
+  ["the member on Go etcd", goEtcd("a", ["http://c2"]), refusal],
+  ["Go etcd that may be a survivor", goEtcd("a", ["http://c2"]), warning, [{ kind: "responded" }]],
+  ["Go etcd without data", goEtcd("a"), warning],
+  ["Go etcd of another cluster", goEtcd("b", ["http://c2"]), warning],
+  ["the member without its data", () => [200, viewOf("2", { term: 1 })], warning],
+  ["a member that waits to join", () => [503, "", { [absenceHeader]: "waiting-to-join" }], plain],
+  ["the same id in another cluster", () => [200, viewOf("2", { clusterId: "11" })], warning],
+  ["a proxy to the survivor", () => [200, viewOf("1")], warning],
+  ["a proxy to nothing", () => [502, ""], warning],
+  ["a web server", () => [200, "<html>"], warning],
+  ["a port that closes the connection", () => undefined, warning],
+])("the peer URL of a lost member leads to %s", async (_, respond, expected, survivors = []) => {
+  const credentials = [];
+  const { url } = await listen((request) => {
+    credentials.push(request.headers.authorization);
+    return respond(request);
+  });
+  expect(await planWith(url, survivors)).toMatch(expected);
+  expect(new Set(credentials)).toEqual(new Set([undefined]));
+});
+
+test("a closed peer port gives no warning", async () => {
+  const { server, url } = await listen(() => undefined);
+  await once(server.close(), "close");
+  expect(await planWith(url)).toMatch(plain);
+});
