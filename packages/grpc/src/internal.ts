@@ -40,4 +40,5 @@ export { derElements, derValue } from "./sockets/x509/der.js";
 export { commonNameOf, hostnameError } from "./sockets/x509/names.js";
 export { revokedSerial } from "./sockets/x509/revocation.js";
 export { presentedChain, TrustStore } from "./sockets/x509/trust.js";
+export { type TlsContents, validitiesOf } from "./sockets/x509/validity.js";
 export { ZonedUrl } from "./sockets/zoned-url.js";

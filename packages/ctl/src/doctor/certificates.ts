@@ -1,11 +1,11 @@
 /** Reads the certificates that no member reports: etcdctl's own, and those of Go etcd, of earlier releases and of proxies. */
 
-import { X509Certificate } from "node:crypto";
+import type { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import type { TLSSocket } from "node:tls";
 import { nameOf, usesIn, type ValidityPeriod } from "@etcd-ts/api/internal";
-import { clientTlsSource, dial, inForeground, ZonedUrl } from "@etcd-ts/grpc/internal";
+import { clientTlsSource, dial, inForeground, validitiesOf, ZonedUrl } from "@etcd-ts/grpc/internal";
 import type { Connected } from "../context.js";
 import { httpUrlOf } from "./endpoint-probe.js";
 import type { Survey } from "./survey.js";
@@ -38,10 +38,11 @@ export async function readCertificates({ state, given }: Survey, connected: Conn
       return certificate === undefined ? [] : [validityOf(owner, certificate)];
     }),
   );
-  const { cert, certFile, ca } = connected.tls ?? {};
-  const own = certificatesIn(certFile === undefined ? cert : readFileSync(certFile));
-  // During a rotation the file holds the old authority beside the new one.
-  const authorities = certificatesIn(ca).map((each) => validityOf("The authority of --cacert", each));
+  const { cert = "", certFile, ca = "" } = connected.tls ?? {};
+  const files = { cert: certFile === undefined ? Buffer.from(cert) : readFileSync(certFile), ca: Buffer.from(ca) };
+  const { certificate } = validitiesOf(files, Date.now());
+  // `--cacert` verifies the members, whose issuer need not be that of `--cert`.
+  const { authority } = validitiesOf({ ca: files.ca }, Date.now());
   return [
     ...presented
       .flat()
@@ -49,8 +50,8 @@ export async function readCertificates({ state, given }: Survey, connected: Conn
         ({ toMs }) =>
           !reported.some(({ resource, limit }) => resource === "server-certificate" && limit * 1000 === toMs),
       ),
-    ...own.map((each) => validityOf("The certificate of --cert", each)),
-    ...authorities.sort((a, b) => b.toMs - a.toMs).slice(0, 1),
+    ...(certificate === undefined ? [] : [{ owner: "The certificate of --cert", ...certificate }]),
+    ...(authority === undefined ? [] : [{ owner: "The authority of --cacert", ...authority }]),
   ];
 }
 
@@ -66,13 +67,6 @@ async function presentedAt(url: URL, { tls, timed }: Connected): Promise<X509Cer
   } finally {
     socket.destroy();
   }
-}
-
-function certificatesIn(pem: string | Uint8Array = ""): readonly X509Certificate[] {
-  const blocks = Buffer.from(pem)
-    .toString()
-    .match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g);
-  return (blocks ?? []).map((block) => new X509Certificate(block));
 }
 
 function validityOf(owner: string, { validFrom, validTo }: X509Certificate): Validity {

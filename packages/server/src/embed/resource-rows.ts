@@ -8,6 +8,7 @@ import {
   resourceUse,
   type ValidityPeriod,
 } from "@etcd-ts/api/internal";
+import { type TlsContents, validitiesOf } from "@etcd-ts/grpc/internal";
 import { diskRows, spareFiles } from "../cluster-report/disk-rows.js";
 import type { MemberConfig } from "../config/member-config.js";
 import { walBytesLimit } from "../consensus/log-keeper.js";
@@ -17,7 +18,6 @@ import { NodeDisk } from "../platform/disk/disk.js";
 import { diskUseAt } from "../platform/disk/disk-use.js";
 import { processFacts } from "../platform/process/process-facts.js";
 import { fileDescriptorLimit, openFiles } from "../platform/process/process-metrics.js";
-import { type TlsContents, validitiesOf } from "../platform/security/validity.js";
 
 /** Each gives what a new connection would use now, which is not what the files hold while they do not fit each other. */
 export interface TlsInUse {

@@ -1,6 +1,6 @@
+import { validitiesOf } from "@etcd-ts/grpc/internal";
 import { expect, test } from "vitest";
 import { issueCertificate } from "./issue-certificate.js";
-import { validitiesOf } from "./validity.js";
 
 const dayMs = 86_400_000;
 const nowMs = Date.UTC(2030, 0);

@@ -1,7 +1,12 @@
-/** Finds the periods of validity on which a member's TLS connections depend. */
+/** Finds the periods of validity on which the TLS connections of a member or a client depend. */
 
-import type { ValidityPeriod } from "@etcd-ts/api/internal";
-import { type Certificate, parseCertificates } from "@etcd-ts/grpc/internal";
+import { type Certificate, parseCertificates } from "./certificate.js";
+
+/** Unix time in milliseconds. */
+interface ValidityPeriod {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
 
 /** The contents of a certificate file and of a CA file, as a TLS context was made from them. */
 export interface TlsContents {
@@ -25,7 +30,7 @@ interface Dependencies {
 const parsed = new WeakMap<TlsContents, Dependencies>();
 
 /**
- * A CA file may hold expired authorities, so only the issuer of the member's own certificate counts. If the file lacks
+ * A CA file may hold expired authorities, so only the issuer of the given certificate counts. If the file lacks
  * that issuer, the authority that lasts longest counts. `contents` is parsed once.
  */
 export function validitiesOf(contents: TlsContents, nowMs: number): Validities {
