@@ -126,12 +126,16 @@ export class MemberProcess {
         "server/platform/memory/host": { memoryBytes: () => 2 ** 33 },
         "server/platform/lmdb/lmdb-probe": { probeLmdb: async () => {} },
         "server/platform/network/ports": {
-          bindPorts: async () => ({ clients: [port], metrics: [], close: async () => {} }),
+          bindPorts: async () => ({ clients: [port], metrics: [], peers: new Map(), close: async () => {} }),
         },
         "server/platform/process/process-facts": {
           processFacts: { commandLine: [], fileDescriptorLimit: 65_536, memory: () => ({}) },
         },
-        "server/platform/process/process-metrics": { registerProcessMetrics: async () => {} },
+        "server/platform/process/process-metrics": {
+          registerProcessMetrics: async () => {},
+          fileDescriptorLimit: () => 65_536,
+          openFiles: () => 50,
+        },
       },
     });
     const network: Network = {
@@ -208,10 +212,15 @@ export class MemberProcess {
       disconnect();
       connect(options);
     };
-    type Server = Pick<GrpcServer, "acceptorOf" | "close" | "closeGradually" | "dismissRefused" | "serve">;
+    type Server = Pick<
+      GrpcServer,
+      "acceptorOf" | "close" | "closeGradually" | "connectionUse" | "dismissRefused" | "serve"
+    >;
     const server = (options: GrpcServerOptions): Server => ({
       // What a member serves before it has had a leader is not simulated.
       acceptorOf: () => () => {},
+      // Connections have no limit here.
+      connectionUse: { busy: { used: 0, limit: 0 }, busiestAddress: { used: 0, limit: 0 } },
       serve: () => {
         this.#http = options.http;
         this.#adminRoute = options.adminRoute;
