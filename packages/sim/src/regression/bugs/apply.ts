@@ -62,7 +62,7 @@ export const applyBugs: readonly Bug[] = [
     find: "if (endMain > atRevision) return false;",
     replace: "if (main > atRevision) return false;",
     replay: {
-      seed: 1,
+      seed: 4,
       overrides: { ...alone, operations: ["compact"], operationIntervalMs: 200, keys: 3, clients: 8 },
     },
   },

@@ -72,7 +72,7 @@ export const leasesBugs: readonly Bug[] = [
     find: "if (!lessor.isExpired(id, judgedAtMs())) continue;",
     replace: "",
     replay: {
-      seed: 88,
+      seed: 144,
       overrides: {
         ...small,
         faults: ["disk-slow"],

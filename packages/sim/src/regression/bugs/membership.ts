@@ -38,7 +38,7 @@ export const membershipBugs: readonly Bug[] = [
     find: 'if (outcome.kind === "refused" || !isNeeded) end(outcome);',
     replace: "end(outcome);",
     unitTest: "sim/src/removal.test.ts",
-    replay: { seed: 8, overrides: removals },
+    replay: { seed: 110, overrides: removals },
   },
   {
     name: "last-voter-leads-beside-go",
@@ -55,7 +55,7 @@ export const membershipBugs: readonly Bug[] = [
     file: "server/src/peers/peer-network.ts",
     find: "this.#options.env.clock.setTimer(removedDelayMs, () => this.#options.removed());",
     replace: "this.#options.removed();",
-    replay: { seed: 116, overrides: { ...small, members: 1, operations: ["member-change"], operationIntervalMs: 700 } },
+    replay: { seed: 156, overrides: { ...small, members: 1, operations: ["member-change"], operationIntervalMs: 700 } },
   },
   {
     name: "promotion-not-stored",

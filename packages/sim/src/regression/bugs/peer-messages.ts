@@ -28,7 +28,7 @@ export const peerMessagesBugs: readonly Bug[] = [
     find: "raft.respondToRead(message, index); return; }",
     replace:
       "const last = readOnly.heartbeatContext(); if (last !== undefined) confirmReads(raft, message.from, readOnly.position(last)); raft.respondToRead(message, index); return; }",
-    replay: { seed: 21, overrides: { ...deposedLeaders, faults: ["pause", "delay"], faultIntervalMs: 400 } },
+    replay: { seed: 48, overrides: { ...deposedLeaders, faults: ["pause", "delay"], faultIntervalMs: 400 } },
   },
   {
     name: "read-request-without-quorum",
@@ -62,7 +62,7 @@ export const peerMessagesBugs: readonly Bug[] = [
     find: "if (notice !== undefined) sent.push(notice); sent.push(message);",
     replace:
       "if (notice !== undefined) sent.push(notice); sent.push({ ...message, commit: this.#takeNotice(to)?.commit ?? message.commit });",
-    replay: { seed: 7, overrides: { ...small, ...heldNotices, faults: ["delay"], requestsPerSecond: 20 } },
+    replay: { seed: 11, overrides: { ...small, ...heldNotices, faults: ["delay"], requestsPerSecond: 20 } },
   },
   {
     name: "lost-append-never-probed",
