@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
+import { createServer as createTcpServer } from "node:net";
 import { absenceHeader } from "@etcd-ts/api/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { Recovery } from "./recovery.js";
@@ -24,7 +25,7 @@ async function listen(respond) {
 }
 
 /** The plan or the refusal for the loss of m2, m3 and m4, of which m2 has the peer URL. */
-async function planWith(peerUrl, survivors = []) {
+async function planWith(peerUrl, survivors = [], applies = false) {
   const member = (id, probe, peerUrls = []) => ({ id, name: `m${id}`, peerUrls, clientUrls: [], probe });
   const failed = { kind: "failed", error: "" };
   const members = [
@@ -40,7 +41,7 @@ async function planWith(peerUrl, survivors = []) {
   const out = (line) => {
     text += line;
   };
-  await new Recovery({ out }, connected).run({ lost: ["m2", "m3", "m4"], applies: false }).catch(out);
+  await new Recovery({ out }, connected).run({ lost: ["m2", "m3", "m4"], applies }).catch(out);
   return text;
 }
 
@@ -79,4 +80,14 @@ test("a closed peer port gives no warning", async () => {
   const { server, url } = await listen(() => undefined);
   await once(server.close(), "close");
   expect(await planWith(url)).toMatch(plain);
+});
+
+test("a TLS server that refuses the operator's certificate stops the recovery", async () => {
+  // The alert "handshake failure". Source: RFC 8446 §6.
+  const alert = Buffer.of(21, 3, 3, 0, 2, 2, 40);
+  const server = createTcpServer((socket) => socket.on("error", () => {}).once("data", () => socket.end(alert)));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const text = await planWith(`https://127.0.0.1:${server.address().port}`, [], true);
+  expect(text).toMatch(/^Plan:.*a TLS server still runs at the peer URL of m2, so nothing was changed/s);
 });

@@ -27,7 +27,12 @@ export interface PeerPort {
   readonly probe?: Probe;
   /** Something has responded that may or may not be the member. */
   readonly warning?: string;
+  /** A TLS server has refused the operator's certificate, as a running member would. */
+  readonly isRunning?: boolean;
 }
+
+/** How `goAlertText` begins. */
+const tlsAlert = "remote error: tls:";
 
 /** Never rejects. */
 export function askPeerPorts(report: ClusterReport, connected: Connected): Promise<readonly PeerPort[]> {
@@ -42,7 +47,7 @@ export function askPeerPorts(report: ClusterReport, connected: Connected): Promi
       const found = base && (await identify(member, report, get).catch(doubtIn));
       if (typeof found !== "string") return { id: member.id, ...(found && { probe: found }) };
       const warning = `${labelOf(member)} may still run, because something responds at its peer URL ${url} (${found}). Check on that machine that the member is stopped.`;
-      return { id: member.id, warning };
+      return { id: member.id, warning, isRunning: found.startsWith(tlsAlert) };
     }),
   );
 }

@@ -40,7 +40,7 @@ export class Recovery {
   }
 
   async run({ lost, applies }: RecoveryOptions): Promise<void> {
-    const { endpoint, survey, plan, warnings } = await this.#plan(lost);
+    const { endpoint, survey, plan, warnings, running = [] } = await this.#plan(lost);
     if (plan.kind === "refused") {
       if (plan.code !== "quorum" || !isResumed(survey, lost)) throw new ExitError(ExitCode.error, plan.reason);
       if (applies) return this.#finish({ endpoint, survey });
@@ -52,6 +52,10 @@ export class Recovery {
     this.#io.out(planText(plan, survey, warnings));
     if (!applies) return this.#io.out(applyAdvice(plan, survey));
     if (lost === undefined) throw badArguments("--apply needs --lost, with the names or IDs of the lost members");
+    if (running.length > 0) {
+      const reason = `a TLS server still runs at the peer URL of ${running.map(labelOf).join(", ")}`;
+      throw new ExitError(ExitCode.error, `${reason}, so nothing was changed; stop it, or repair the network`);
+    }
     const revision = await this.#apply(endpoint, plan, lost);
     const source = labelOf(plan.source);
     this.#io.out(`\n${source} has accepted the plan, and opens its data again.\n`);

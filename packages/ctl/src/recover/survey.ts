@@ -22,6 +22,8 @@ export interface Surveyed {
   readonly survey: RecoverySurvey;
   /** Signs of life of silent members that are too doubtful for a refusal. */
   readonly warnings?: readonly string[];
+  /** The silent members at whose peer URL a TLS server runs. */
+  readonly running?: readonly ReportedMember[];
 }
 
 /** Clusters have up to nine members, with one or two URLs each. */
@@ -47,7 +49,8 @@ export async function surveyForRecovery(connected: Connected): Promise<Surveyed>
     const report = withViews(survey.report, given, others, ports);
     const silent = report.members.filter(({ probe }) => probe.kind !== "responded");
     const warnings = ports.flatMap(({ id, warning }) => (silent.some((each) => each.id === id) && warning) || []);
-    return { endpoint, survey: { ...survey, report }, warnings };
+    const running = silent.filter((member) => ports.some(({ id, isRunning }) => id === member.id && isRunning));
+    return { endpoint, survey: { ...survey, report }, warnings, running };
   } finally {
     abandon.abort();
   }
