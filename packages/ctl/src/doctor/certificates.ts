@@ -13,6 +13,8 @@ import type { Survey } from "./survey.js";
 export interface Validity extends ValidityPeriod {
   /** Whose it is, as the subject of a sentence. */
   readonly owner: string;
+  /** It is in a file of the operator, and not of a member. */
+  readonly isLocal?: boolean;
 }
 
 const urlsMax = 64;
@@ -50,8 +52,8 @@ export async function readCertificates({ state, given }: Survey, connected: Conn
         ({ toMs }) =>
           !reported.some(({ resource, limit }) => resource === "server-certificate" && limit * 1000 === toMs),
       ),
-    ...(certificate === undefined ? [] : [{ owner: "The certificate of --cert", ...certificate }]),
-    ...(authority === undefined ? [] : [{ owner: "The authority of --cacert", ...authority }]),
+    ...(certificate === undefined ? [] : [{ owner: "A certificate in --cert", isLocal: true, ...certificate }]),
+    ...(authority === undefined ? [] : [{ owner: "The authority of --cacert", isLocal: true, ...authority }]),
   ];
 }
 

@@ -44,10 +44,13 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
     hasRecoveryRoute: ({ id }) => probes.get(id)?.deniesRecovery === true,
   };
   const availability = checkAvailability(survey, context);
-  const condition =
-    viewsIn(state).length === 0 ? [] : [...checkMetrics(measured, context, nowMs), ...checkVersions(state.members)];
+  const isSilent = viewsIn(state).length === 0;
+  const validities = checkCertificates(certificates, context, nowMs);
+  const condition = isSilent ? [] : [...checkMetrics(measured, context, nowMs), ...checkVersions(state.members)];
   const results = [
     ...checkIdentity(survey),
+    // An expired certificate explains why no member responds, so it comes first then.
+    ...(isSilent ? validities : []),
     ...availability,
     ...checkClientUrls(survey, destinations),
     ...checkProgress(state, availability),
@@ -55,7 +58,7 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
     ...condition.filter(({ check }) => !availability.some((each) => each.check === check)),
     ...checkPreferredLeader(context),
     ...checkReplicas(state.members, measured),
-    ...checkCertificates(certificates, context, nowMs),
+    ...(isSilent ? [] : validities),
   ];
   const status = (["critical", "warning"] as const).find((level) => results.some(({ severity }) => severity === level));
   return { status: status ?? "healthy", state, results };

@@ -57,12 +57,13 @@ export function checkCertificates(
 ): readonly CheckResult[] {
   const { state } = context;
   const words = context.words.resourceTexts;
-  const own = seen.map((each) => ({ ...certificateUse("server-certificate", each, nowMs), owner: each.owner }));
+  const own = seen.map((each) => ({ ...each, ...certificateUse("server-certificate", each, nowMs) }));
   const problems = [
     ...problemsOf("certificates", context),
     ...own.flatMap((use) => {
       if (use.state === "ok") return [];
-      const step = { text: use.limit === 0 ? words.checkValidity : words.resourceRemedies.certificate, commands: [] };
+      const renew = use.isLocal ? "Replace that file with a current one." : words.resourceRemedies.certificate;
+      const step = { text: use.limit === 0 ? words.checkValidity : renew, commands: [] };
       const severity = use.state === "low" ? "warning" : "critical";
       return result("certificates", severity, describeValidity(use.owner, use, words), step);
     }),
