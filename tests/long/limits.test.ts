@@ -5,6 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { connect as connectTls } from "node:tls";
 import { EtcdClient } from "@etcd-ts/client";
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Authority } from "../../harness/certificates/authority.js";
@@ -23,7 +24,15 @@ beforeAll(async () => {
   const clientPort = await freePort();
   tlsPort = await freePort();
   const urls = `http://127.0.0.1:${clientPort},https://127.0.0.1:${tlsPort}`;
-  const flags = ["--listen-client-urls", urls, "--cert-file", certificate, "--key-file", key];
+  const flags = [
+    "--listen-client-urls",
+    urls,
+    "--cert-file",
+    certificate,
+    "--key-file",
+    key,
+    "--max-client-connections=2000",
+  ];
   const command = [process.execPath, join(repository, "bin/etcd")];
   member = await Member.start({ name: "limits", command, clientPort, flags });
 });
@@ -94,8 +103,13 @@ test("a body that stops on a peer port", async () => {
   await expectReached("request-timeout", before + 1);
 });
 
-test("too many TLS handshakes", async () => {
-  await Promise.all(Array.from({ length: 513 }, () => once(open(tlsPort), "connect")));
+test("more TLS handshakes than half of the connections that are left", async () => {
+  const openSilent = (length) => Promise.all(Array.from({ length }, () => once(open(tlsPort), "connect")));
+  await openSilent(600);
+  // Connections are accepted in their order.
+  await once(connectTls({ socket: open(tlsPort), rejectUnauthorized: false }), "secureConnect");
+  expect(await metric('etcd_ts_client_limits_reached_total{limit="tls-handshakes"}')).toBe(0);
+  await openSilent(401);
   await expectReached("tls-handshakes");
 });
 
