@@ -25,12 +25,12 @@ async function listen(respond) {
 }
 
 /** The plan or the refusal for the loss of m2, m3 and m4, of which m2 has the peer URL. */
-async function planWith(peerUrl, survivors = [], applies = false) {
+async function planWith(peerUrl, survivors = [], applies = false, code = undefined) {
   const member = (id, probe, peerUrls = []) => ({ id, name: `m${id}`, peerUrls, clientUrls: [], probe });
   const failed = { kind: "failed", error: "" };
   const members = [
     member("1", { kind: "responded", view: viewOf("1") }),
-    ...[member("2", failed, [peerUrl]), member("3", failed), member("4", failed)],
+    ...[member("2", { ...failed, code }, [peerUrl]), member("3", failed), member("4", failed)],
     ...survivors.map((probe) => member("5", probe)),
   ];
   const report = { clusterId: "10", servedBy: "1", members };
@@ -82,12 +82,14 @@ test("a closed peer port gives no warning", async () => {
   expect(await planWith(url)).toMatch(plain);
 });
 
-test("a TLS server that refuses the operator's certificate stops the recovery", async () => {
+test("a TLS server that refuses the operator's certificate stops the recovery, unless the member is known to be empty", async () => {
   // The alert "handshake failure". Source: RFC 8446 §6.
   const alert = Buffer.of(21, 3, 3, 0, 2, 2, 40);
   const server = createTcpServer((socket) => socket.on("error", () => {}).once("data", () => socket.end(alert)));
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void server.close());
-  const text = await planWith(`https://127.0.0.1:${server.address().port}`, [], true);
+  const url = `https://127.0.0.1:${server.address().port}`;
+  expect(await planWith(url, [], true, "waiting-to-join")).toMatch(/^Plan:(?!.*still run)/s);
+  const text = await planWith(url, [], true);
   expect(text).toMatch(/^Plan:.*a TLS server still runs at the peer URL of m2, so nothing was changed/s);
 });

@@ -36,7 +36,8 @@ const tlsAlert = "remote error: tls:";
 
 /** Never rejects. */
 export function askPeerPorts(report: ClusterReport, connected: Connected): Promise<readonly PeerPort[]> {
-  const silent = report.members.filter(({ probe }) => probe.kind === "failed");
+  // A member that has told a survivor that it is empty is not silent, although its port may refuse the operator.
+  const silent = report.members.filter(({ probe }) => probe.kind === "failed" && !waitsToJoin(probe));
   const targets = silent.flatMap((member) => member.peerUrls.map((url) => ({ member, url })));
   // Peers often have an authority of their own. A forged response can only stop a recovery.
   const options = { tls: { ...connected.tls, insecureSkipVerify: true }, ...connected.timed };
