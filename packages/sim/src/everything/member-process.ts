@@ -44,6 +44,11 @@ export interface HttpPost {
 }
 
 const reconnectMs = 100;
+const processMetrics = {
+  registerProcessMetrics: async () => {},
+  fileDescriptorLimit: () => 65_536,
+  openFiles: () => 50,
+};
 const newRoutes = /^\/members\/(repair|digest)/;
 const hashRoutes = /\/members\/(hashkv|digest)/;
 
@@ -131,11 +136,7 @@ export class MemberProcess {
         "server/platform/process/process-facts": {
           processFacts: { commandLine: [], fileDescriptorLimit: 65_536, memory: () => ({}) },
         },
-        "server/platform/process/process-metrics": {
-          registerProcessMetrics: async () => {},
-          fileDescriptorLimit: () => 65_536,
-          openFiles: () => 50,
-        },
+        "server/platform/process/process-metrics": processMetrics,
       },
     });
     const network: Network = {
