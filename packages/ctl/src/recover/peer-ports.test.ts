@@ -89,7 +89,7 @@ test("a TLS server that refuses the operator's certificate stops the recovery, u
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void server.close());
   const url = `https://127.0.0.1:${server.address().port}`;
-  expect(await planWith(url, [], true, "waiting-to-join")).toMatch(/^Plan:(?!.*still run)/s);
+  expect(await planWith(url, [], true, "waiting-to-join")).toMatch(/^Plan:(?!.*peer URL).*m1 has not confirmed/s);
   const text = await planWith(url, [], true);
   expect(text).toMatch(/^Plan:.*a TLS server still runs at the peer URL of m2, so nothing was changed/s);
 });
