@@ -22,6 +22,7 @@ export interface SurgeOptions {
 /** See `surgeReport` in the load generator. */
 export interface SurgeReport {
   readonly goodput: Readonly<Record<string, number>>;
+  readonly timeline: readonly number[];
   readonly light: Readonly<Record<"calls" | "failedUpdates" | "failedGets" | "failedProbes", number>> & {
     readonly lostLease: boolean;
   };

@@ -87,7 +87,7 @@ export interface ServerCall {
   readonly timeoutMs: number | undefined;
   /** When a unary call's request arrived, or a stream was opened, in monotonic milliseconds. */
   readonly arrivedMs: number;
-  /** @internal When `timeoutMs` began at the client, as far as that is known. A request may arrive much later. */
+  /** @internal It is earlier than `arrivedMs` by the time that the request has waited to be read, as far as that is known. */
   readonly startedMs?: number;
   /** True once the call has ended for whatever reason. */
   readonly ended: boolean;

@@ -83,3 +83,12 @@ test("of the calls that have expired unread, one in an interval is handled, and 
   expect(connection.streamCount).toBe(0);
   expect(server.receive(reset(3, ErrorCode.cancel)).said()).toEqual([]);
 });
+
+test("the time between the parts of a request is no lag", () => {
+  const lags = [];
+  const server = serverOf((call) => lags.push(call.arrivedMs - call.startedMs));
+  const bytes = request(1, path, "value", [["grpc-timeout", "5S"]]);
+  server.receive(bytes.subarray(0, -1));
+  server.advance(3000).receive(bytes.subarray(-1));
+  expect(lags).toEqual([0]);
+});

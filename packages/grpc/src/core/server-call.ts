@@ -54,8 +54,6 @@ interface MessagePlace {
 export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   ended = false;
   arrivedMs = 0;
-  /** @internal */
-  startedMs = 0;
   // For the timer wheel.
   deadlineMs = 0;
   previousTimer: TimerEntry | undefined = undefined;
@@ -76,6 +74,8 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   #paused = false;
   #delivering = false;
   #halfCloseDue = false;
+  /** The connection's `InputLag` when the call began. */
+  #lagMs = 0;
   /** Its deadline had passed before it was read. */
   #isSkipped = false;
   /** Received bytes whose window has not been given back. */
@@ -107,11 +107,11 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   start(endStream: boolean): void {
     const { handler, timeoutMs } = this.#request;
     const { connection, timers } = this.#config;
-    this.startedMs = connection.nowMs - connection.inputLag.ms;
+    this.#lagMs = Math.floor(connection.inputLag.ms);
     if (timeoutMs !== undefined) {
       const { inputLag, nowMs } = connection;
       this.#isSkipped = handler.kind === "request" && inputLag.skips(timeoutMs, nowMs);
-      if (!this.#isSkipped) timers.schedule(this, this.startedMs + timeoutMs);
+      if (!this.#isSkipped) timers.schedule(this, nowMs - this.#lagMs + timeoutMs);
     }
     try {
       if (handler.kind === "stream") {
@@ -141,6 +141,11 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
 
   get timeoutMs(): number | undefined {
     return this.#request.timeoutMs;
+  }
+
+  /** @internal The time in which the request's own parts arrived does not count, because it shows no backlog. */
+  get startedMs(): number {
+    return this.arrivedMs - this.#lagMs;
   }
 
   get unsentBytes(): number {

@@ -80,3 +80,16 @@ test("a member's turn gets the minimum although another member has used up the s
   budget.charge("apply", 50);
   expect(budget.turnMs("apply")).toBe(10);
 });
+
+test("a member that is short of CPU time keeps its time for reading only while it misses deadlines of a usual length", () => {
+  const { budget, iterate, settle } = setUp();
+  budget.runningShare = () => 0.25;
+  settle(1000);
+  budget.missesDeadlines(100);
+  expect([budget.isOverloaded, budget.readingMs]).toEqual([false, 5]);
+  budget.missesDeadlines(2000);
+  budget.missesDeadlines(0);
+  expect([budget.isOverloaded, budget.readingMs]).toEqual([true, 20]);
+  iterate(2000);
+  expect([budget.isOverloaded, budget.readingMs]).toEqual([false, 5]);
+});

@@ -19,6 +19,8 @@ const names = Object.keys(shares) as Share[];
 const capMsMin = 20;
 /** An election timeout lasts at least this many times the cap, unless the cap is at its minimum. */
 const iterationsPerElectionMin = 10;
+/** A missed deadline that is shorter than this many caps may be its client's fault, and does not make the loop overloaded. */
+const overloadCapsMin = 4;
 
 assert(names.reduce((sum, name) => sum + shares[name].percent, 0) === 100, "the shares add up to the cap");
 assert(capMsMin * shares.queues.percent >= 100 * shares.queues.msMin, "one slice fits into the queues' share");
@@ -37,7 +39,10 @@ export interface BudgetSettings {
 export class TimeBudget {
   /** The share of its busy time in which the thread has lately had a core. The platform sets it, if it can tell. */
   runningShare = (): number => 1;
+  /** While this is set, apply and the queues get no turn, so that iterations are short. See sockets/accept-priority.ts. */
+  isAccepting = false;
   readonly #clock: BudgetClock;
+  #overloadedUntilMs: number | undefined;
   /** Since the end of the last measured iteration. A calm loop is not measured, since that takes a callback. */
   readonly #usedMs: Record<Share, number> = { reading: 0, apply: 0, queues: 0, sending: 0 };
   /** The cap of a thread that has a core whenever it wants one. */
@@ -61,6 +66,27 @@ export class TimeBudget {
     return this.#capMs;
   }
 
+  /** Whether the overload rule is in force for the writes or reads of a member on this loop. */
+  get isOverloaded(): boolean {
+    if (this.#overloadedUntilMs !== undefined && this.#clock.now() >= this.#overloadedUntilMs)
+      this.#overloadedUntilMs = undefined;
+    return this.#overloadedUntilMs !== undefined;
+  }
+
+  /** To be called at each tick, with the longest deadline that a member's calls are missing. */
+  missesDeadlines(missedMs: number): void {
+    if (missedMs >= overloadCapsMin * this.#fullCapMs) this.#overloadedUntilMs = this.#clock.now() + missedMs;
+  }
+
+  /**
+   * How long clients' requests may be read in an iteration. In an overload that is mostly refusing them, and all calls of a
+   * connection fail while its input is old. So reading then keeps more of its time when the cap is lowered.
+   */
+  get readingMs(): number {
+    if (!this.isOverloaded) return this.maxMs("reading");
+    return Math.min(this.#capMs, (this.#fullCapMs * shares.reading.percent) / 100);
+  }
+
   /** The share's part of the cap. */
   maxMs(share: Share): number {
     return (this.#capMs * shares[share].percent) / 100;
@@ -74,7 +100,7 @@ export class TimeBudget {
 
   /** The same for work that begins now. It gets the minimum in any case, because several members may share the loop. */
   turnMs(share: Share): number {
-    return Math.max(this.#minMs(share), this.leftMs(share));
+    return this.isAccepting ? 0 : Math.max(this.#minMs(share), this.leftMs(share));
   }
 
   charge(share: Share, ms: number): void {

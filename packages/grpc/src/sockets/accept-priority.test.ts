@@ -5,6 +5,7 @@ import { setImmediate as iteration } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { AcceptPriority } from "./accept-priority.js";
 import { BoundPort } from "./bound-port.js";
+import { loopBudget } from "./loop-budget.js";
 import { SocketDriver } from "./socket-driver.js";
 
 const connections = 100;
@@ -46,7 +47,7 @@ async function requestsDuringBurst({ iterationMs, readMs }) {
 
 test.each([
   { iterationMs: 1, readMs: 0.1, least: 90, most: 100 },
-  { iterationMs: 1, readMs: 4, least: 5, most: 15 },
+  { iterationMs: 1, readMs: 4, least: 1, most: 5 },
   { iterationMs: 125, readMs: 4, least: 20, most: 50 },
 ])(
   "connections and reads of $readMs ms take turns in iterations of $iterationMs ms, and no input is lost",
@@ -75,4 +76,26 @@ test("handshakes pause reading only for as long as it has taken", async () => {
   }
   expect(reads).toBeGreaterThanOrEqual(15);
   expect(reads).toBeLessThanOrEqual(25);
+});
+
+test("a flood of connections leaves turns to reading and to apply, and takes none once it has ended", async () => {
+  const clock = vi.spyOn(performance, "now").mockReturnValue(0);
+  onTestFinished(() => clock.mockRestore());
+  const priority = new AcceptPriority();
+  const turns = { reading: 0, apply: 0 };
+  for (let accepts = 0; accepts < 400; accepts++) {
+    priority.accepted();
+    if (!priority.isPausing) {
+      priority.readMs += 4;
+      turns.reading++;
+    }
+    if (loopBudget.turnMs("apply") > 0) turns.apply++;
+    clock.mockReturnValue(accepts / 10);
+    await iteration();
+  }
+  expect(turns.reading).toBe(4);
+  expect(turns.apply).toBeGreaterThanOrEqual(50);
+  expect(turns.apply).toBeLessThan(60);
+  await iteration();
+  expect(loopBudget.turnMs("apply")).toBeGreaterThan(0);
 });

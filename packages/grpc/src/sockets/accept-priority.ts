@@ -8,12 +8,15 @@
  */
 
 import { performance } from "node:perf_hooks";
+import { loopBudget } from "./loop-budget.js";
 import { setImmediate } from "./real-timers.js";
 
 /** Less reading than this hardly lengthens an iteration. */
 const pauseMsMin = 1;
-/** Accepts make a pause no longer than this. The time matters when other work, such as that for peers, keeps iterations long. */
-const pauseMax = { iterations: 16, ms: 250 } as const;
+/** Accepts prolong a pause by no more than this. The time matters when other work, such as that for peers, keeps iterations long. */
+const pauseMax = { iterations: 128, ms: 250 } as const;
+/** While accepts prolong a pause, apply and the queues have their turn only once in so many iterations. */
+const iterationsPerTurn = 8;
 
 export class AcceptPriority {
   /** During a burst, the sockets add the time that they take to read. It starts again in each iteration. */
@@ -74,14 +77,16 @@ export class AcceptPriority {
       if (this.readMs >= pauseMsMin) this.#pause = { iteration, beganMs: nowMs, readMs: this.readMs };
     } else {
       const isProlonged = hasAccepted && iteration - pause.iteration < pauseMax.iterations;
-      if (nowMs - pause.beganMs >= (isProlonged ? pauseMax.ms : pause.readMs)) this.#endPause();
+      if (nowMs - pause.beganMs >= (isProlonged ? pauseMax.ms : 0) + pause.readMs) this.#endPause();
     }
+    loopBudget.isAccepting = this.isPausing && hasAccepted && iteration % iterationsPerTurn !== 0;
     this.readMs = 0;
     setImmediate(this.#onIterationEnd);
   };
 
   #endPause(): void {
     this.#pause = undefined;
+    loopBudget.isAccepting = false;
     for (const resume of this.#resumes.splice(0)) resume();
   }
 }

@@ -8,7 +8,7 @@ import { SocketDriver } from "./socket-driver.js";
 function setUp() {
   const clock = { nowMs: 0 };
   const deferred = [];
-  const budget = { maxMs: () => 20, measure() {} };
+  const budget = { readingMs: 20, measure() {} };
   const limit = new ReadingLimit({ now: () => clock.nowMs, defer: (callback) => deferred.push(callback), budget });
   const iterate = () => {
     for (const callback of deferred.splice(0)) callback();
@@ -70,4 +70,37 @@ test("a connection that had to wait gets its chunks as one, and only a busy one 
   expect(light.connection.fellBehind).not.toHaveBeenCalled();
   busy.socket.push(Buffer.alloc(5));
   await expect.poll(() => busy.sizes).toEqual([2000, 60, 5]);
+});
+
+test("a backlog of small frames is read in parts, with an iteration after each share, and nothing is lost", async () => {
+  let nowMs = 0;
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+  onTestFinished(() => clock.mockRestore());
+  const frameBytes = 40;
+  const received = [];
+  const receive = (bytes) => {
+    received.push(Buffer.from(bytes));
+    connection.frameCount += bytes.length / frameBytes;
+    nowMs += bytes.length / frameBytes / 20;
+  };
+  let bytesAtEnd;
+  const lost = () => {
+    bytesAtEnd ??= Buffer.concat(received).length;
+  };
+  const connection = { receive, lost, fellBehind() {}, frameCount: 0, flush: () => [], readDelayMs: 0 };
+  const socket = Object.assign(new Duplex({ read() {} }), { setNoDelay() {} });
+  new SocketDriver(socket, connection, { now: () => nowMs }).start(undefined);
+  await iteration();
+  const sent = Array.from({ length: 200 }, (_, at) => Buffer.alloc(2000, at));
+  for (const chunk of [...sent, null]) socket.push(chunk);
+
+  const iterationsMs = [];
+  while (bytesAtEnd === undefined && iterationsMs.length < 1000) {
+    const beganMs = nowMs;
+    await iteration();
+    iterationsMs.push(nowMs - beganMs);
+  }
+  expect(Buffer.concat(received).equals(Buffer.concat(sent))).toBe(true);
+  expect(bytesAtEnd).toBe(400_000);
+  expect(Math.max(...iterationsMs)).toBeLessThan(45);
 });

@@ -15,15 +15,15 @@ const unmeasuredBytesMax = 1024;
 export interface WaitingReader {
   /** About how many frames it has read lately. */
   recentFrames(nowMs: number): number;
-  /** Handles the input that the connection has left unread, and lets it read again. */
-  takeTurn(): void;
+  /** Handles a part of the input that the connection has left unread. Returns true if more is left. */
+  takeTurn(): boolean;
 }
 
 export interface ReadingPorts {
   now(): number;
   /** Runs `callback` at the end of this iteration, or of the next one if called from there. */
   defer(callback: () => void): void;
-  readonly budget: Pick<TimeBudget, "maxMs" | "measure">;
+  readonly budget: Pick<TimeBudget, "readingMs" | "measure">;
 }
 
 export class ReadingLimit {
@@ -31,7 +31,7 @@ export class ReadingLimit {
   /** When this iteration began to read. */
   #sinceMs: number | undefined;
   #unmeasuredBytes = 0;
-  #waiting: WaitingReader[] = [];
+  readonly #waiting: WaitingReader[] = [];
 
   constructor(ports: ReadingPorts) {
     this.#ports = ports;
@@ -56,7 +56,7 @@ export class ReadingLimit {
   }
 
   get #shareMs(): number {
-    return this.#ports.budget.maxMs("reading");
+    return this.#ports.budget.readingMs;
   }
 
   readonly #onIterationEnd = (): void => {
@@ -69,12 +69,16 @@ export class ReadingLimit {
     const waiting = this.#waiting
       .splice(0)
       .map((reader) => ({ reader, frames: reader.recentFrames(beganMs) }))
-      .sort((a, b) => b.frames - a.frames);
+      .sort((a, b) => a.frames - b.frames)
+      .map(({ reader }) => reader);
+    let next = 0;
     try {
-      do waiting.pop()?.reader.takeTurn();
-      while (waiting.length > 0 && this.#ports.now() - beganMs < this.#shareMs);
+      do {
+        const reader = waiting[next++];
+        if (reader?.takeTurn() === true) waiting.push(reader);
+      } while (next < waiting.length && this.#ports.now() - beganMs < this.#shareMs);
     } finally {
-      for (const { reader } of waiting) this.wait(reader);
+      for (const reader of waiting.slice(next)) this.wait(reader);
     }
   };
 }

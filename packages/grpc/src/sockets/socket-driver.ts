@@ -25,6 +25,8 @@ const goodbyeMs = 1000;
  */
 const heavyChunk = { bytes: 32 * 1024, frames: 256, ms: 1 } as const;
 
+/** A turn of the `readingLimit` takes as many bytes as this many frames took in the last one. */
+const turn = { frames: 128, bytesMin: 4096, bytesMax: 65_536 } as const;
 /** The count of recent frames halves in this time. */
 const framesHalfLifeMs = 1000;
 /** A connection with so few recent frames has no backlog of its own. Its lag is not measured, so it is not refused for that. */
@@ -39,10 +41,13 @@ export class SocketDriver implements WaitingReader {
   #hasRoom = false;
   #flushScheduled = false;
   #paused = false;
-  /** Reading is suspended for the connection's `readDelayMs`, after a heavy chunk, or for new connections. */
+  /** Reading is suspended for the connection's `readDelayMs`, or after a heavy chunk. */
   #throttled = false;
   #ending = false;
+  /** It waits for a turn of the `readingLimit`. */
+  #isWaiting = false;
   #hasTurn = false;
+  #turnBytes: number = turn.bytesMax / 4;
   /** The connection's recent frames, as of the last time that it had to wait for the `readingLimit`. */
   readonly #recent = { frames: 0, frameCount: 0, atMs: 0 };
   readonly #onError: OnError | undefined;
@@ -80,7 +85,7 @@ export class SocketDriver implements WaitingReader {
     const nowMs = this.#timers.now();
     if (this.#hasTurn || (!acceptPriority.isPausing && readingLimit.admits(chunk.length, nowMs)))
       return this.#onData(chunk, nowMs);
-    this.#throttled = true;
+    this.#isWaiting = true;
     this.#control();
     this.#socket.unshift(chunk);
     this.#fellBehind(nowMs);
@@ -88,15 +93,24 @@ export class SocketDriver implements WaitingReader {
     else readingLimit.wait(this);
   }
 
-  /** `read` joins what the socket holds into one chunk, which over TLS may be hundreds of small records. */
-  takeTurn(): void {
-    if (this.#ending) return;
+  /** `read` joins the chunks that the socket holds, which over TLS may be hundreds of small records. */
+  takeTurn(): boolean {
+    if (this.#ending) return false;
+    const socket = this.#socket;
     this.#fellBehind(this.#timers.now());
-    this.#throttled = false;
+    const framesBefore = this.#connection.frameCount;
+    const bytes = Math.min(socket.readableLength, this.#turnBytes);
     this.#hasTurn = true;
-    this.#socket.read();
+    socket.read(bytes);
     this.#hasTurn = false;
-    if (!this.#ending) this.#control();
+    const frames = Math.max(1, this.#connection.frameCount - framesBefore);
+    this.#turnBytes = Math.min(Math.max(Math.ceil((bytes * turn.frames) / frames), turn.bytesMin), turn.bytesMax);
+    if (this.#ending) return false;
+    const mayGoOn = this.#connection.readDelayMs === 0 && !this.#connection.congested;
+    if (mayGoOn && socket.readableLength > 0) return true;
+    this.#isWaiting = false;
+    this.#control();
+    return false;
   }
 
   #fellBehind(nowMs: number): void {
@@ -128,7 +142,7 @@ export class SocketDriver implements WaitingReader {
     const frames = this.#connection.frameCount - framesBefore;
     if (acceptPriority.isInBurst) acceptPriority.readMs += this.#timers.now() - beganMs;
     if (this.#connection.readDelayMs > 0) this.#throttle(this.#connection.readDelayMs);
-    else if (bytes.length >= heavyChunk.bytes && frames >= heavyChunk.frames) {
+    else if (!this.#hasTurn && bytes.length >= heavyChunk.bytes && frames >= heavyChunk.frames) {
       if (this.#timers.now() - beganMs >= heavyChunk.ms) this.#throttle(0);
     }
     this.flush();
@@ -194,7 +208,7 @@ export class SocketDriver implements WaitingReader {
   }
 
   #control(): void {
-    const shouldPause = this.#throttled || this.#connection.congested;
+    const shouldPause = this.#throttled || this.#isWaiting || this.#connection.congested;
     if (shouldPause === this.#paused) return;
     this.#paused = shouldPause;
     if (shouldPause) this.#socket.pause();

@@ -15,6 +15,12 @@ const passwordTooLong: Refusal = { code: 2, message: "bcrypt: password length ex
 const passwordBytesMax = 72;
 const abandoned: Refused = { refusal: { code: 1, message: "context canceled" } };
 
+/**
+ * Each thread gets as much CPU time as the event loop, which serves all other calls. While those are overloaded and CPU time is
+ * short, a thread therefore pauses after each job, for a multiple of the job's time.
+ */
+const pause = { factor: 2, msMax: 2000 } as const;
+
 export type Refused = { readonly refusal: Refusal };
 
 /** Returns a start of the password that has all the bytes that bcrypt reads. It is a copy: a slice would keep the whole. */
@@ -24,7 +30,7 @@ export function comparedPart(password: string): string {
 
 /** Applies the overload rule to sign-ins. */
 export interface SignInOverload {
-  readonly clock: Pick<Clock, "now">;
+  readonly clock: Pick<Clock, "budget" | "isShortOfCpu" | "now" | "setTimer">;
   readonly rule: Overload;
 }
 
@@ -106,11 +112,18 @@ export class Passwords {
       if (this.#waiting.rejects(name)) return { refusal: "requestTooManyRequests" };
       await new Promise<void>((start) => this.#waiting.push(name, start));
     } else this.#running++;
+    const beganMs = this.#overload?.clock.now() ?? 0;
     try {
       return await job();
     } finally {
-      this.#handOver();
+      this.#endJob(beganMs);
     }
+  }
+
+  #endJob(beganMs: number): void {
+    const clock = this.#overload?.clock;
+    if (clock?.budget?.isOverloaded !== true || clock.isShortOfCpu?.() !== true) return this.#handOver();
+    clock.setTimer(Math.min(pause.factor * (clock.now() - beganMs), pause.msMax), () => this.#handOver());
   }
 
   #handOver(): void {

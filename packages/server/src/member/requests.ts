@@ -119,6 +119,13 @@ export class Requests {
     return this.#ports.writes.hasBacklog || this.#longReads.isBusy;
   }
 
+  /** @internal */
+  tick(nowMs: number): void {
+    const { scheduler, writes } = this.#ports;
+    for (const rule of [writes.overload, this.#ranges, this.#gets])
+      scheduler.budget.missesDeadlines(rule.missedMsAt(nowMs));
+  }
+
   /** When the last timed read began, after its confirmation. */
   get readBeganMs(): number {
     return this.#ports.times.beganMs;
@@ -213,10 +220,7 @@ export class Requests {
     const queue = scheduler.queues[name];
     const queuedMs = clock.now();
     this.#schedule(queue, requester, keptBytes, begin, () =>
-      overload.begins(requester, queuedMs, clock.now(), {
-        all: queue.depth(),
-        ofFlow: queue.depth(requester.flow ?? memberFlow),
-      }),
+      overload.begins(requester, queuedMs, clock.now(), queue.waitingBeside(requester.flow ?? memberFlow)),
     );
   }
 

@@ -46,6 +46,7 @@ export class FairQueue<Item> {
   readonly #flows = new Map<Flow, FlowState<Item>>();
   #round = new Fifo<FlowState<Item>>();
   #depth = 0;
+  #waitingFlows = 0;
   #bytes = 0;
 
   /** `bytesMax` lowers the queue's limit in bytes, if it has one. */
@@ -80,7 +81,8 @@ export class FairQueue<Item> {
 
   /** For `Overload.begins`. */
   waitingBeside(flow: Flow): OthersWaiting {
-    return { all: this.#depth, ofFlow: this.depthOf(flow) };
+    const ofFlow = this.depthOf(flow);
+    return { all: this.#depth, ofFlow, flows: this.#waitingFlows - Math.sign(ofFlow) };
   }
 
   /** About how many items would leave before a further one of the flow. It is 0 for a flow that has none waiting. */
@@ -157,6 +159,7 @@ export class FairQueue<Item> {
   }
 
   #count(state: FlowState<Item>, depth: number, bytes: number): void {
+    if (state.waiting.length === Math.max(depth, 0)) this.#waitingFlows += depth;
     state.bytes += bytes;
     this.#bytes += bytes;
     this.#depth += depth;

@@ -116,6 +116,10 @@ export const overload = {
   /** Of the calls with nothing ahead of them, all are served that were unread for the first share, and none after the second. */
   unreadShareMin: 0.2,
   unreadShareMax: 0.67,
+  /** So many calls ahead are no reason to refuse one on arrival. The rate of a queue that has hardly served any says little. */
+  fewAhead: 4,
+  /** A flow is light while the other flows have this many times as many calls waiting, on average. */
+  lightFactor: 2,
   /** A queue, or the log, is blamed for a failed call that has spent this share in it. The write window then aims at it. */
   blamedShare: 0.25,
   /** A call has failed in a stall, and not in an overload, if it overlaps a time of this length without a served call. */

@@ -85,6 +85,18 @@ describe.each([
     expect(goodput(member, 10_000, 20_000)).toBeGreaterThan(0.85);
   });
 
+  test("refuses no call of a light flow that has waited because the queue stood still", () => {
+    const member = new SimulatedMember(times);
+    const surge = offer(member, "busy", { perSecond: 3 * capacity, ms: 12_000 });
+    member.run(6000);
+    member.stalledUntilMs = member.nowMs + 1000;
+    const light = offer(member, "light", { perSecond: 10, ms: 400 });
+    member.times = { ...times, writeBytes: 40_000 };
+    member.run(8000);
+    expect(count(surge, "refused")).toBeGreaterThan(1000);
+    expect(results(light)).toEqual(["ok"]);
+  });
+
   test("refuses no call without a deadline, or with a longer one", () => {
     const member = new SimulatedMember(times);
     const surge = offer(member, "busy", { perSecond: 3 * capacity, ms: 12_000 });
@@ -188,5 +200,12 @@ describe("calls that have waited in their socket", () => {
     const counts = [400, 600, 1000, 1400].map((ms) => admitted(rule, unread(5800, ms)));
     expect(counts).toEqual([1000, 487, 48, 0]);
     expect(admitted(rule, unread(5800, 4000, 5000))).toBe(1000);
+  });
+
+  test("may then wait in a queue for a third of the time that they have left", () => {
+    const rule = new Overload("gets");
+    for (const arrivedMs of [5000, 5700]) rule.refusesEarly(unread(arrivedMs, 2000), 0);
+    const begins = (waitedMs) => rule.begins(unread(5800, 800), 5800, 5800 + waitedMs, { all: 9, ofFlow: 9, flows: 0 });
+    expect([begins(390), begins(410)]).toEqual([true, false]);
   });
 });

@@ -1,7 +1,7 @@
 /**
  * The overload rule for one kind of call. A queue that gets more calls than it can serve begins each of them too late: the work
  * is done, and the caller has gone. So once calls keep waiting out their deadline, calls with no more time than that must begin
- * within a third of theirs, or are refused. docs/internals/scheduling.md has the reasons.
+ * within a third of the time that they have left, or are refused. docs/internals/scheduling.md has the reasons.
  *
  * Nothing is refused before a call has failed, and a call without a deadline is never refused.
  */
@@ -18,7 +18,7 @@ import { Pauses } from "./pauses.js";
 export interface TimedCall {
   /** Undefined for a call without a deadline. */
   readonly timeoutMs?: number | undefined;
-  /** When that time began. It defaults to `arrivedMs`, which is later if the request was long in coming. */
+  /** When that time began. It defaults to `arrivedMs`, which is later if the request has waited to be read. */
   readonly startedMs?: number | undefined;
   readonly arrivedMs: number;
   readonly ended: boolean;
@@ -30,6 +30,8 @@ export interface TimedCall {
 export interface OthersWaiting {
   readonly all: number;
   readonly ofFlow: number;
+  /** The other flows that they belong to. */
+  readonly flows: number;
 }
 
 /** To the client it is etcd's usual error. */
@@ -39,23 +41,26 @@ const overloaded: LimitStatus = {
   limit: "overload",
 };
 
+/** V8 stores this as a fraction. A field that began as an integer would make it discard optimised code when an overload begins. */
+const zero = -0;
+
 export class Overload {
   readonly #kind: OverloadKind;
   readonly #metrics: QueueMetrics | undefined;
   readonly #refusals: Cell | undefined;
   readonly #pauses = new Pauses();
   /** The time after which calls have lately failed. It is 0 while there is no overload. */
-  #missedMs = 0;
+  #missedMs = zero;
   /** When the overload ends, unless another call fails or `#surplus` is positive. */
-  #untilMs = 0;
+  #untilMs = zero;
   /** The calls that were refused since `#untilMs` was set, less those that were served. */
-  #surplus = 0;
+  #surplus = zero;
   /** The shares of admission that late calls have collected. One is admitted whenever they add up to 1. */
-  #admissions = 0;
+  #admissions = zero;
   /** The first of the calls that have lately failed outside an overload. */
   #firstMiss: { readonly startedMs: number; readonly timeoutMs: number } | undefined;
   /** The calls that were served since a time. The older half is forgotten whenever they span a whole deadline. */
-  readonly #recent = { count: 0, sinceMs: 0, untilMs: 0 };
+  readonly #recent = { count: zero, sinceMs: zero, untilMs: zero };
 
   constructor(kind: OverloadKind, metrics?: QueueMetrics) {
     this.#kind = kind;
@@ -79,8 +84,8 @@ export class Overload {
   }
 
   /**
-   * Returns true if a call is refused on arrival. `ahead` calls would be served before it. Without any, it is refused only
-   * if it has spent too long in its socket, because the member then needs its time for reading.
+   * Returns true if a call is refused on arrival. `ahead` calls would be served before it. It may also be refused because it has
+   * spent long in its socket, since the member then needs its time for reading.
    */
   refusesEarly(call: TimedCall, ahead: number): boolean {
     const { arrivedMs, timeoutMs = Number.POSITIVE_INFINITY } = call;
@@ -89,9 +94,7 @@ export class Overload {
     if (unreadMs >= timeoutMs) this.#countMiss(startOf(call), timeoutMs, arrivedMs);
     if (!this.#covers(call, arrivedMs)) return false;
     const isLate =
-      ahead > 0
-        ? unreadMs + this.#msFor(ahead) > timeoutMs * overload.waitShare
-        : !this.#admitsUnread(unreadMs / timeoutMs);
+      !this.#admitsUnread(unreadMs / timeoutMs) || this.#msFor(ahead - overload.fewAhead) > waitMsMax(call, timeoutMs);
     if (isLate) this.#refuse(call, timeoutMs, arrivedMs);
     return isLate;
   }
@@ -116,10 +119,11 @@ export class Overload {
     // A call that has lost its time elsewhere, as in an election, says nothing about this queue.
     if (call.ended && waitedMs >= elapsedMs * overload.blamedShare) this.missed(call, nowMs);
     if (call.ended) return false;
-    // Nothing could be served instead of the last call. A flow's only call has delayed nobody, so only this queue counts for it.
-    if (others.all === 0 || !this.#covers(call, nowMs)) return true;
+    // Nothing could be served instead of the last call.
+    if (others.all === 0 || !this.#covers(call, nowMs) || isLight(others)) return true;
+    // A flow's only call has delayed nobody, so only this queue counts for it.
     const { timeoutMs = 0 } = call;
-    if ((others.ofFlow > 0 ? elapsedMs : nowMs - queuedMs) <= timeoutMs * overload.waitShare) return true;
+    if (nowMs - (others.ofFlow > 0 ? call.arrivedMs : queuedMs) <= waitMsMax(call, timeoutMs)) return true;
     this.#refuse(call, timeoutMs, nowMs);
     return false;
   }
@@ -199,6 +203,16 @@ export class Overload {
     this.#untilMs = nowMs + this.#missedMs;
     this.#surplus = 0;
   }
+}
+
+/** A flow with far fewer calls than the others has waited because the queue stood still. Serving it costs them little. */
+function isLight({ all, ofFlow, flows }: OthersWaiting): boolean {
+  return flows > 0 && (ofFlow + 1) * overload.lightFactor <= (all - ofFlow) / flows;
+}
+
+/** A share of the time that the call had left when it was read. */
+function waitMsMax(call: TimedCall, timeoutMs: number): number {
+  return (startOf(call) + timeoutMs - call.arrivedMs) * overload.waitShare;
 }
 
 function startOf({ startedMs, arrivedMs }: TimedCall): number {

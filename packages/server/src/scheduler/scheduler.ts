@@ -11,12 +11,15 @@ import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import { type EarlierQueue, FairQueue, type Flow, memberFlow } from "./fair-queue.js";
 import { sliceMs, type WorkLimits, type WorkQueueName, workQueues } from "./limits.js";
+import type { OthersWaiting } from "./overload.js";
 
 /** Work should take about a millisecond at most. If it throws, the member fails. */
 export interface WorkQueue extends EarlierQueue {
   readonly isFull: boolean;
   /** Whether a new request of the flow must be refused. Work that has begun is never refused. */
   rejects(flow: Flow): boolean;
+  /** @internal For `Overload.begins`. */
+  waitingBeside(flow: Flow): OthersWaiting;
   /** Does the work at once if the budget allows, and else queues it; it keeps `keptBytes` in memory meanwhile. */
   run(work: () => void, keptBytes?: number, flow?: Flow): void;
   /** Queues the work. */
@@ -101,6 +104,7 @@ export class Scheduler {
         return waiting.isFull;
       },
       depth: (flow) => (flow === undefined ? waiting.depth : waiting.depthOf(flow)),
+      waitingBeside: (flow) => waiting.waitingBeside(flow),
       rejects: (flow) => waiting.rejects(flow),
       run: (work, keptBytes = 0, flow = memberFlow) => {
         // What other work begins is a part of that.

@@ -42,7 +42,9 @@ type command struct {
 type surgeReport struct {
 	// Successful calls a second by kind, in the second half of the surge.
 	Goodput map[string]float64 `json:"goodput"`
-	Light   lightReport        `json:"light"`
+	// Successful calls in each second, of all kinds together.
+	Timeline []int64     `json:"timeline"`
+	Light    lightReport `json:"light"`
 	// Attempts that got `too many requests`.
 	Refused int64 `json:"refused"`
 	// The share of the applied writes whose caller got an error.
@@ -107,12 +109,14 @@ type surge struct {
 	began                    time.Time
 	calls                    sync.WaitGroup
 	refused, written, lateMs atomic.Int64
+	timeline                 []atomic.Int64
 }
 
 func (s *surge) run(light *lightClient) surgeReport {
 	before := light.settledStatus()
 	stopLight := light.start()
 	cpuSeconds := ownCPUSeconds()
+	s.timeline = make([]atomic.Int64, s.length/time.Second)
 	s.began = time.Now()
 	succeeded := map[string]*atomic.Int64{}
 	for name, rate := range s.Rates {
@@ -125,6 +129,9 @@ func (s *surge) run(light *lightClient) surgeReport {
 	report.LoadCores = (ownCPUSeconds() - cpuSeconds) / s.length.Seconds()
 	for name, count := range succeeded {
 		report.Goodput[name] = float64(count.Load()) / (s.length / 2).Seconds()
+	}
+	for second := range s.timeline {
+		report.Timeline = append(report.Timeline, s.timeline[second].Load())
 	}
 	report.RecoverySeconds = s.untilQuick().Seconds()
 	report.Light = stopLight()
@@ -145,8 +152,12 @@ func (s *surge) isOver() bool {
 func (s *surge) offer(k kind, rate float64, succeeded *atomic.Int64) {
 	attempt := func(number int) bool {
 		err := s.attempt(k, number)
-		if err == nil && time.Since(s.began) >= s.length/2 {
+		elapsed := time.Since(s.began)
+		if err == nil && elapsed >= s.length/2 {
 			succeeded.Add(1)
+		}
+		if second := int(elapsed / time.Second); err == nil && second < len(s.timeline) {
+			s.timeline[second].Add(1)
 		}
 		return err == nil
 	}
