@@ -113,7 +113,7 @@ export const fullQueue = { flowShare: 0.01, overflow: 1.25 } as const;
 export const overload = {
   /** A call must begin within this share. The rest is for serving it, and for its response to arrive. */
   waitShare: 0.33,
-  /** Of the calls with nothing ahead of them, all are served that were unread for the first share, and none after the second. */
+  /** All calls are admitted that were unread for up to the first share, and none after the second. */
   unreadShareMin: 0.2,
   unreadShareMax: 0.67,
   /** So many calls ahead are no reason to refuse one on arrival. The rate of a queue that has hardly served any says little. */
