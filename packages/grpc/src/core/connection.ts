@@ -121,7 +121,7 @@ export class Http2Connection {
     const scheduler = new SendScheduler(
       { onOutput: () => this.#wantFlush(), onLocalEnd: (stream) => this.#onLocalEnd(stream) },
       limits,
-      { pool: config.pool, load: config.load },
+      { pool: config.pool, load: config.load, isClient: !isServer },
     );
     this.#scheduler = scheduler;
     this.#control = new ControlFrames(scheduler);
@@ -316,8 +316,7 @@ export class Http2Connection {
       return;
     }
     // To the peer the stream is open, even where we have ended it with this message.
-    this.#writeReset(stream.id, ErrorCode.internalError);
-    this.#close(stream);
+    this.#resetOwn(stream, ErrorCode.internalError);
   }
 
   /** Ends our side of a stream after its unsent data. */
@@ -367,8 +366,12 @@ export class Http2Connection {
 
   /** Ends a stream at once, for reasons of our own; its sink is not notified. */
   reset(stream: Http2Stream, code: ErrorCode): void {
-    if (stream.closed) return;
-    this.#writeReset(stream.id, code);
+    if (!stream.closed) this.#resetOwn(stream, code);
+  }
+
+  #resetOwn(stream: Http2Stream, code: ErrorCode): void {
+    // A stream whose headers have not left is idle to the server, for which a reset is a connection error. Source: RFC 9113 §6.4.
+    if (this.#isServer || stream.waitingHeaders === undefined) this.#writeReset(stream.id, code);
     this.#close(stream);
   }
 

@@ -19,7 +19,7 @@ import {
 } from "./protocol.js";
 import type { Http2Stream, Segment } from "./stream.js";
 import { StreamQueue } from "./stream-queue.js";
-import { StreamingBacklog } from "./streaming-backlog.js";
+import { StreamingBacklog, smallMessageBytes } from "./streaming-backlog.js";
 
 /** Segments are this long where many small messages wait on a stream. */
 const segmentBytesUsual = 4096;
@@ -48,6 +48,7 @@ export interface FramePlace {
 export interface SchedulerParts {
   readonly pool: ChunkPool;
   readonly load: OutputLoad | undefined;
+  readonly isClient?: boolean;
 }
 
 export class SendScheduler {
@@ -76,6 +77,7 @@ export class SendScheduler {
   #socketGone = false;
 
   readonly #owner: SchedulerOwner;
+  readonly #isClient: boolean;
   readonly #limits: ConnectionLimits;
   readonly #pool: ChunkPool;
   readonly #load: OutputLoad | undefined;
@@ -87,7 +89,8 @@ export class SendScheduler {
   #writable: Http2Stream[] = [];
   #announceTableOff = false;
 
-  constructor(owner: SchedulerOwner, limits: ConnectionLimits, { pool, load }: SchedulerParts) {
+  constructor(owner: SchedulerOwner, limits: ConnectionLimits, { pool, load, isClient }: SchedulerParts) {
+    this.#isClient = isClient === true;
     this.#owner = owner;
     this.#limits = limits;
     this.#pool = pool;
@@ -385,7 +388,15 @@ export class SendScheduler {
 
   /** Lets a stream write its data if its own window allows. */
   #wake(stream: Http2Stream): void {
-    if (stream.unsentBytes > 0 && this.#windowOf(stream) > 0) this.#enqueue(stream);
+    if (stream.unsentBytes === 0 || this.#windowOf(stream) <= 0 || stream.queue !== undefined) return;
+    if (!this.#isUrgent(stream)) this.#ready.push(stream);
+    else if (this.#blocked.first === undefined) this.#ready.unshift(stream);
+    else this.#blocked.unshift(stream);
+  }
+
+  /** A client's small message on an open stream, such as a lease's renewal, passes its backlog of calls. */
+  #isUrgent({ localEnding, unsentBytes, waitingHeaders }: Http2Stream): boolean {
+    return this.#isClient && !localEnding && waitingHeaders === undefined && unsentBytes <= smallMessageBytes;
   }
 
   #enqueue(stream: Http2Stream): void {
@@ -427,7 +438,8 @@ export class SendScheduler {
     const window = this.#windowOf(stream);
     const size = Math.min(stream.unsentBytes, framePayloadBytesMax, window, this.connectionWindow);
     if (size <= 0) {
-      if (window > 0) this.#blocked.push(stream);
+      if (window > 0 && this.#isUrgent(stream)) this.#blocked.unshift(stream);
+      else if (window > 0) this.#blocked.push(stream);
       return false;
     }
     const last = size === stream.unsentBytes && stream.localEnding && stream.waitingTrailers === undefined;

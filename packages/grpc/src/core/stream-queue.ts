@@ -15,6 +15,16 @@ export class StreamQueue {
     this.#last = stream;
   }
 
+  /** As `push`, ahead of all others. */
+  unshift(stream: Http2Stream): void {
+    const { first } = this;
+    stream.queue = this;
+    stream.nextQueued = first;
+    if (first === undefined) this.#last = stream;
+    else first.previousQueued = stream;
+    this.first = stream;
+  }
+
   /** The stream must be in this queue. */
   remove(stream: Http2Stream): void {
     const { previousQueued, nextQueued } = stream;

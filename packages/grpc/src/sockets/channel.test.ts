@@ -121,6 +121,39 @@ describe("GrpcChannel", () => {
     expect(states).toEqual(["connecting", "ready", "closed the connection is closed"]);
   });
 
+  it("keeps its connection when a call is cancelled before its headers have left", async () => {
+    const { port } = await start();
+    const channel = new GrpcChannel({ target: { host: "127.0.0.1", port } });
+    closers.push(async () => channel.close());
+    await channel.connect();
+    // These fill the socket's share of the output, so that the next call has to wait.
+    const large = Array.from({ length: 40 }, () => unary(channel, "/test.Echo/Unary", request("x".repeat(10_000))));
+    record(channel, "/test.Echo/Hang").call.cancel();
+    const later = unary(channel, "/test.Echo/Unary", request("later"));
+    expect((await Promise.all([...large, later])).at(-1)?.message).toBe("later");
+    expect(channel.state).toBe("ready");
+  });
+
+  it.each([65_535, 8 << 20])(
+    "sends a stream's message ahead of a backlog of calls, in a window of %d",
+    async (bytes) => {
+      const { port } = await start({ connectionWindowBytes: bytes });
+      const channel = new GrpcChannel({ target: { host: "127.0.0.1", port } });
+      closers.push(async () => channel.close());
+      await channel.connect();
+      const stream = record(channel, "/test.Echo/Bidi");
+      const order = [];
+      const calls = Array.from({ length: 400 }, (_, at) =>
+        unary(channel, "/test.Echo/Unary", request("x".repeat(10_000))).then(() => order.push(at)),
+      );
+      stream.call.send(5, request("renew").write);
+      await stream.received(1);
+      expect(order.length).toBeLessThan(100);
+      await Promise.all(calls);
+      expect(order).toHaveLength(400);
+    },
+  );
+
   it("reports a server that is not there", async () => {
     const { server, port } = await start();
     await server.close(0);
