@@ -30,6 +30,8 @@ interface CachedBlock {
   /** Version of the dynamic table the block was read with; -1 when it does not refer to it. */
   readonly version: number;
   readonly block: HeaderBlock;
+  /** The offset at which each of its fields ends. */
+  readonly ends: readonly number[];
 }
 
 const cachedBlockBytesMax = 512;
@@ -79,11 +81,12 @@ export class HpackDecoder {
       }
     }
     const version = this.#table.version;
-    const block = this.#read(bytes, start, end);
+    const ends: number[] = [];
+    const block = this.#read(bytes, start, end, ends);
     // A block that changes the table means something else the next time.
     if (block === undefined || !cacheable || this.#table.version !== version) return block;
     if (this.#cache.size >= cachedBlocksMax) this.#cache.clear();
-    const entry = { bytes: bytes.slice(start, end), version: this.#usedTable ? version : -1, block };
+    const entry = { bytes: bytes.slice(start, end), version: this.#usedTable ? version : -1, block, ends };
     this.#cache.set(hash, entry);
     this.#last = entry;
     return block;
@@ -93,11 +96,13 @@ export class HpackDecoder {
     const known = entry.bytes;
     if (known.length !== end - start) return false;
     if (entry.version !== -1 && entry.version !== this.#table.version) return false;
-    for (let i = 0; i < known.length; i++) if (known[i] !== bytes[start + i]) return false;
-    return true;
+    return commonLength(known, bytes, start, end) === known.length;
   }
 
-  #read(bytes: Uint8Array, start: number, end: number): HeaderBlock | undefined {
+  /** Fills `ends`. Clients that use no table begin each block with the same bytes, whose fields are taken from the last one. */
+  #read(bytes: Uint8Array, start: number, end: number, ends: number[]): HeaderBlock | undefined {
+    const last = this.#last?.version === -1 ? this.#last : undefined;
+    const sameBytes = last === undefined ? 0 : commonLength(last.bytes, bytes, start, end);
     this.#bytes = bytes;
     this.#at = start;
     this.#end = end;
@@ -117,7 +122,10 @@ export class HpackDecoder {
         continue;
       }
       sizeUpdateAllowed = false;
-      const field = this.#field(first);
+      const knownEnd = last?.ends[fields.length] ?? Number.MAX_SAFE_INTEGER;
+      const isKnown = !truncated && knownEnd <= sameBytes;
+      if (isKnown) this.#at = start + knownEnd;
+      const field = isKnown ? last?.block.fields[fields.length] : this.#field(first);
       if (field === undefined) return undefined;
       listBytes += fieldSize(field);
       // A block that expands this much costs time for every field, and no client sends one by accident.
@@ -125,7 +133,10 @@ export class HpackDecoder {
       // Past the limits the block is still read to its end, to keep the dynamic table in sync, but nothing more is
       // kept.
       if (listBytes > listBytesMax || fields.length >= this.#limits.pairsMax) truncated = true;
-      else fields.push(field);
+      else {
+        fields.push(field);
+        ends.push(this.#at - start);
+      }
     }
     if ((this.#scratch?.length ?? 0) > scratchBytesMax) this.#scratch = undefined;
     this.#bytes = noBytes;
@@ -191,6 +202,13 @@ export class HpackDecoder {
     }
     return latin1String(this.#scratch, 0, size);
   }
+}
+
+function commonLength(known: Uint8Array, bytes: Uint8Array, start: number, end: number): number {
+  const length = Math.min(known.length, end - start);
+  let same = 0;
+  while (same < length && known[same] === bytes[start + same]) same++;
+  return same;
 }
 
 /** FNV-1a. */

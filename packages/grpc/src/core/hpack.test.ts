@@ -16,6 +16,33 @@ function decode(decoder: HpackDecoder, bytes: Uint8Array): string[] | undefined 
 }
 
 describe("HPACK decoder", () => {
+  it("reads blocks that begin alike as a new decoder would, and shares their common fields", () => {
+    const field = fc.record({ name: fc.constantFrom("a", "ab", ":path"), value: fc.constantFrom("", "/", "1", "12") });
+    const few = { ...limits, pairsMax: 4 };
+    const read = (decoder, bytes) => decoder.decode(Uint8Array.of(0xff, ...bytes), 1, bytes.length + 1);
+    fc.assert(
+      fc.property(fc.array(field), fc.array(fc.tuple(fc.array(field), fc.nat(3))), (first, others) => {
+        const decoder = new HpackDecoder(few);
+        for (const [rest, cutBytes] of others) {
+          const whole = encodeHeaderBlock([...first.slice(0, 5), ...rest]);
+          const bytes = whole.subarray(0, Math.max(0, whole.length - cutBytes));
+          expect(read(decoder, bytes)).toEqual(read(new HpackDecoder(few), bytes));
+        }
+      }),
+    );
+    const decoder = new HpackDecoder(limits);
+    const [one, two] = ["1", "2"].map((value) =>
+      read(
+        decoder,
+        encodeHeaderBlock([
+          { name: "path", value: "/same" },
+          { name: "id", value },
+        ]),
+      ),
+    );
+    expect(two?.fields[0]).toBe(one?.fields[0]);
+  });
+
   it("reads the request examples without Huffman coding (RFC 7541 C.3)", () => {
     const decoder = new HpackDecoder(limits);
     expect(decode(decoder, hex("8286 8441 0f77 7777 2e65 7861 6d70 6c65 2e63 6f6d"))).toEqual([
