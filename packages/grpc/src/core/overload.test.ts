@@ -84,11 +84,15 @@ test("of the calls that have expired unread, one in an interval is handled, and 
   expect(server.receive(reset(3, ErrorCode.cancel)).said()).toEqual([]);
 });
 
-test("the time between the parts of a request is no lag", () => {
+test.each([
+  [0, 0],
+  [100, 3000],
+])("beside %d other calls, a request whose parts are 3 s apart has a lag of %d ms", (others, lagMs) => {
   const lags = [];
   const server = serverOf((call) => lags.push(call.arrivedMs - call.startedMs));
-  const bytes = request(1, path, "value", [["grpc-timeout", "5S"]]);
+  for (let count = 0; count < others; count++) server.receive(request(2 * count + 1, path, ""));
+  const bytes = request(1001, path, "value", [["grpc-timeout", "5S"]]);
   server.receive(bytes.subarray(0, -1));
   server.advance(3000).receive(bytes.subarray(-1));
-  expect(lags).toEqual([0]);
+  expect(lags.at(-1)).toBe(lagMs);
 });

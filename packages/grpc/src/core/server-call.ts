@@ -43,6 +43,12 @@ const okStatus: Status = { code: StatusCode.ok, message: "" };
 const internalStatus: Status = { code: StatusCode.internal, message: "internal error" };
 const cancelStatus: Status = { code: StatusCode.cancelled, message: "context canceled" };
 
+/**
+ * On a connection with more streams, the time between a request's headers and its end counts as lag. Flow control holds a
+ * backlog of messages at the client, and lets their headers pass.
+ */
+const lightStreamsMax = 64;
+
 /** A message's position, and the bytes of the response's other frames before and after it. */
 interface MessagePlace {
   readonly at: number;
@@ -74,7 +80,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   #paused = false;
   #delivering = false;
   #halfCloseDue = false;
-  /** The connection's `InputLag` when the call began. */
+  /** How long the request has waited to be read. See `InputLag`. */
   #lagMs = 0;
   /** Its deadline had passed before it was read. */
   #isSkipped = false;
@@ -143,7 +149,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     return this.#request.timeoutMs;
   }
 
-  /** @internal The time in which the request's own parts arrived does not count, because it shows no backlog. */
+  /** @internal */
   get startedMs(): number {
     return this.arrivedMs - this.#lagMs;
   }
@@ -358,14 +364,17 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   // --- MessageSink ---
 
   onMessage(message: Uint8Array, mayKeep = false): boolean {
-    const { handler } = this.#request;
+    const { handler, timeoutMs } = this.#request;
     if (handler.kind === "stream") {
       this.#observer?.received(message, this.#known);
       this.#receiver?.onMessage(message);
     } else if (!this.#requestSeen) {
       this.#requestSeen = true;
       this.#stream.owedSinceMs = -1;
-      this.arrivedMs = this.#config.connection.nowMs;
+      const { nowMs, streamCount } = this.#config.connection;
+      this.arrivedMs = nowMs;
+      if (timeoutMs !== undefined && streamCount > lightStreamsMax)
+        this.#lagMs = Math.max(0, Math.floor(nowMs + timeoutMs - this.deadlineMs));
       this.#observe(handler.observer);
       this.#observer?.received(message, this.#known);
       if (mayKeep) this.#unsharedRequest = message;

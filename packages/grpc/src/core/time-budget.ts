@@ -19,8 +19,6 @@ const names = Object.keys(shares) as Share[];
 const capMsMin = 20;
 /** An election timeout lasts at least this many times the cap, unless the cap is at its minimum. */
 const iterationsPerElectionMin = 10;
-/** A missed deadline that is shorter than this many caps may be its client's fault, and does not make the loop overloaded. */
-const overloadCapsMin = 4;
 
 assert(names.reduce((sum, name) => sum + shares[name].percent, 0) === 100, "the shares add up to the cap");
 assert(capMsMin * shares.queues.percent >= 100 * shares.queues.msMin, "one slice fits into the queues' share");
@@ -42,7 +40,6 @@ export class TimeBudget {
   /** While this is set, apply and the queues get no turn, so that iterations are short. See sockets/accept-priority.ts. */
   isAccepting = false;
   readonly #clock: BudgetClock;
-  #overloadedUntilMs: number | undefined;
   /** Since the end of the last measured iteration. A calm loop is not measured, since that takes a callback. */
   readonly #usedMs: Record<Share, number> = { reading: 0, apply: 0, queues: 0, sending: 0 };
   /** The cap of a thread that has a core whenever it wants one. */
@@ -66,30 +63,9 @@ export class TimeBudget {
     return this.#capMs;
   }
 
-  /** Whether the overload rule is in force for the writes or reads of a member on this loop. */
-  get isOverloaded(): boolean {
-    if (this.#overloadedUntilMs !== undefined && this.#clock.now() >= this.#overloadedUntilMs)
-      this.#overloadedUntilMs = undefined;
-    return this.#overloadedUntilMs !== undefined;
-  }
-
-  /** To be called at each tick, with the longest deadline that a member's calls are missing. */
-  missesDeadlines(missedMs: number): void {
-    if (missedMs >= overloadCapsMin * this.#fullCapMs) this.#overloadedUntilMs = this.#clock.now() + missedMs;
-  }
-
-  /**
-   * How long clients' requests may be read in an iteration. In an overload that is mostly refusing them, and all calls of a
-   * connection fail while its input is old. So reading then keeps more of its time when the cap is lowered.
-   */
-  get readingMs(): number {
-    if (!this.isOverloaded) return this.maxMs("reading");
-    return Math.min(this.#capMs, (this.#fullCapMs * shares.reading.percent) / 100);
-  }
-
-  /** The share's part of the cap. */
+  /** The share's part of the cap. A lack of CPU time does not lower that of reading, because all calls fail on old input. */
   maxMs(share: Share): number {
-    return (this.#capMs * shares[share].percent) / 100;
+    return ((share === "reading" ? this.#fullCapMs : this.#capMs) * shares[share].percent) / 100;
   }
 
   /** What the share has left of this iteration. */

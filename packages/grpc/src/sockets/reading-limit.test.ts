@@ -8,7 +8,7 @@ import { SocketDriver } from "./socket-driver.js";
 function setUp() {
   const clock = { nowMs: 0 };
   const deferred = [];
-  const budget = { readingMs: 20, measure() {} };
+  const budget = { maxMs: () => 20, measure() {} };
   const limit = new ReadingLimit({ now: () => clock.nowMs, defer: (callback) => deferred.push(callback), budget });
   const iterate = () => {
     for (const callback of deferred.splice(0)) callback();

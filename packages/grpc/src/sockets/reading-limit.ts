@@ -23,7 +23,7 @@ export interface ReadingPorts {
   now(): number;
   /** Runs `callback` at the end of this iteration, or of the next one if called from there. */
   defer(callback: () => void): void;
-  readonly budget: Pick<TimeBudget, "readingMs" | "measure">;
+  readonly budget: Pick<TimeBudget, "maxMs" | "measure">;
 }
 
 export class ReadingLimit {
@@ -56,7 +56,7 @@ export class ReadingLimit {
   }
 
   get #shareMs(): number {
-    return this.#ports.budget.readingMs;
+    return this.#ports.budget.maxMs("reading");
   }
 
   readonly #onIterationEnd = (): void => {

@@ -16,10 +16,10 @@ const passwordBytesMax = 72;
 const abandoned: Refused = { refusal: { code: 1, message: "context canceled" } };
 
 /**
- * Each thread gets as much CPU time as the event loop, which serves all other calls. While those are overloaded and CPU time is
- * short, a thread therefore pauses after each job, for a multiple of the job's time.
+ * Each thread gets as much CPU time as the event loop, which serves all other calls. While both those and the sign-ins are
+ * overloaded, and CPU time is short, a thread therefore pauses after each job, for a multiple of the job's time.
  */
-const pause = { factor: 2, msMax: 2000 } as const;
+const pause = { factor: 2, jobMsMin: 1, msMax: 2000 } as const;
 
 export type Refused = { readonly refusal: Refusal };
 
@@ -30,7 +30,7 @@ export function comparedPart(password: string): string {
 
 /** Applies the overload rule to sign-ins. */
 export interface SignInOverload {
-  readonly clock: Pick<Clock, "budget" | "isShortOfCpu" | "now" | "setTimer">;
+  readonly clock: Pick<Clock, "isShortOfCpu" | "now" | "setTimer">;
   readonly rule: Overload;
 }
 
@@ -121,9 +121,12 @@ export class Passwords {
   }
 
   #endJob(beganMs: number): void {
-    const clock = this.#overload?.clock;
-    if (clock?.budget?.isOverloaded !== true || clock.isShortOfCpu?.() !== true) return this.#handOver();
-    clock.setTimer(Math.min(pause.factor * (clock.now() - beganMs), pause.msMax), () => this.#handOver());
+    if (this.#overload === undefined) return this.#handOver();
+    const { clock, rule } = this.#overload;
+    const nowMs = clock.now();
+    if (nowMs - beganMs < pause.jobMsMin || !rule.isBesideAnother(nowMs) || clock.isShortOfCpu?.() !== true)
+      return this.#handOver();
+    clock.setTimer(Math.min(pause.factor * (nowMs - beganMs), pause.msMax), () => this.#handOver());
   }
 
   #handOver(): void {

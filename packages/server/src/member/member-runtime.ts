@@ -226,7 +226,6 @@ export class MemberRuntime {
         this.#expiryClock.ticked(now);
         this.#space.tick();
         this.#writes.tick(now, this.consensus.requestTimeoutMs, this.consensus.leaderlessAtMs);
-        this.requests.tick(now);
         this.#progress.tick(now);
         this.lastHour.ticked(now);
         this.preferredLeader.ticked(now);

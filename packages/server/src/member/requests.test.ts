@@ -180,6 +180,20 @@ test("gets of large values share the budget of an iteration by flow, so one of a
   expect(requester.told.indexOf("light")).toBeLessThan(110);
 });
 
+test.each([
+  [300, "answered"],
+  [15_000, "etcdserver: too many requests"],
+])("after gets of %d bytes have expired unread, one that has half of its time left gets: %s", (responseBytes, told) => {
+  const get = { ...anyGet, read: () => ({}), answer: () => void requester.told.push("answered"), responseBytes };
+  for (let count = 0; count < 20; count++) requests.read(requester, get);
+  const readAt = (arrivedMs, unreadMs) =>
+    requests.read(Object.assign(requester, { timeoutMs: 2000, arrivedMs, startedMs: arrivedMs - unreadMs }), get);
+  readAt(5000, 2000);
+  readAt(5700, 2000);
+  readAt(5800, 1000);
+  expect(requester.told.at(-1)).toBe(told);
+});
+
 test("a get waits for its row on the disk, and holds up no other", () => {
   isCold = true;
   const answer = (value) => void requester.told.push(value);

@@ -99,6 +99,8 @@ export class Requests {
   /** Blocks that gets have decoded in this event-loop iteration. Their responses count as blocks too. */
   #decodedBlocks = 0;
   #fetchingGets = 0;
+  /** The average size of the latest responses to gets. */
+  #getBytes = 0;
   #serializableAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(ports: RequestPorts) {
@@ -117,13 +119,6 @@ export class Requests {
   /** Whether writes or long reads may be waiting. */
   get hasBacklog(): boolean {
     return this.#ports.writes.hasBacklog || this.#longReads.isBusy;
-  }
-
-  /** @internal */
-  tick(nowMs: number): void {
-    const { scheduler, writes } = this.#ports;
-    for (const rule of [writes.overload, this.#ranges, this.#gets])
-      scheduler.budget.missesDeadlines(rule.missedMsAt(nowMs));
   }
 
   /** When the last timed read began, after its confirmation. */
@@ -156,7 +151,7 @@ export class Requests {
     if (!writes.wait(flow, pending, write.bytes.length)) requester.refuse("requestTooManyRequests");
   }
 
-  /** For a large write that is not decoded yet. Returns true if the member is overloaded, and will refuse it. */
+  /** For a write that is not decoded yet. Returns true if the member is overloaded, and will refuse it. */
   refusesEarly(requester: RequestContext): boolean {
     const { writes, scheduler } = this.#ports;
     return writes.refusesEarly(requester.flow ?? memberFlow, requester, scheduler.queues.reads);
@@ -168,9 +163,7 @@ export class Requests {
 
   /** `answer` is called at once, or when the read is confirmed. Refusals go to the requester. */
   read<Result>(requester: RequestContext, read: ShortRead<Result>): void {
-    const { gets } = this.#ports.scheduler.queues;
-    if (this.#gets.concerns(requester) && this.#gets.refusesEarly(requester, gets.depth(requester.flow ?? memberFlow)))
-      return;
+    if (this.#gets.concerns(requester) && this.#refusesGetEarly(requester)) return;
     if (read.isSerializable) {
       this.#serializableAtMs = this.#ports.clock.now();
       this.#readSoon(requester, read);
@@ -197,6 +190,12 @@ export class Requests {
   /** Calls `begin`, which may take a slice's time, in an iteration that has time for it; refuses when too many wait. */
   withinShare(requester: RequestContext, keptBytes: number, begin: () => void): void {
     this.#schedule(this.#ports.scheduler.queues.reads, requester, keptBytes, begin);
+  }
+
+  /** Serving a small get from memory costs little more than refusing it, so a refusal would only lose it. */
+  #refusesGetEarly(requester: RequestContext): boolean {
+    const ahead = this.#ports.scheduler.queues.gets.depth(requester.flow ?? memberFlow);
+    return (ahead > 0 || this.#getBytes >= getResponses.bytesMin) && this.#gets.refusesEarly(requester, ahead);
   }
 
   /** A short range is left to the queues, because it ends in its first slice and may pass the long ones. */
@@ -455,6 +454,7 @@ export class Requests {
     }
     this.#gets.served(arrivedMs + ms);
     read.answer(result);
+    this.#getBytes += ((read.responseBytes ?? 0) - this.#getBytes) >> getResponses.averageShift;
   }
 
   #readInSlices<Result>(requester: RequestContext, read: LongRead<Result>, done: (result: Result) => void): void {

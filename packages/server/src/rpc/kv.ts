@@ -116,11 +116,13 @@ function put(member: KvMember, context: Context, bytes: Uint8Array): void {
   });
 }
 
+/** An overloaded member refuses a larger transaction before decoding it. */
+const cheapTxnBytesMax = 1024;
+
 function txn(member: KvMember, context: Context, bytes: Uint8Array, options: KvServiceOptions): void {
-  if (bytes.length > smallTxnBytesMax) {
-    if (beginsWithWrite(bytes) && member.requests.refusesEarly(context)) return;
+  if (bytes.length > cheapTxnBytesMax && beginsWithWrite(bytes) && member.requests.refusesEarly(context)) return;
+  if (bytes.length > smallTxnBytesMax)
     return largeTxn(member, context, context.call.keep?.(bytes) ?? bytes.slice(), options);
-  }
   let decoded: LoggableRequest<TxnRequest>;
   try {
     decoded = decodeForLog(kv.txn.request, bytes);

@@ -14,8 +14,15 @@ export const sliceUnits = 4000;
 
 /** Once the gets of an iteration have decoded so many blocks, which takes some milliseconds, further ones are queued. */
 export const getBlocksPerIteration = 64;
-/** Sending so many bytes takes about as long as decoding a block. Smaller responses than `bytesMin` are not counted. */
-export const getResponses = { bytesPerBlock: 16_384, bytesPerMs: 262_144, bytesMin: 1024 } as const;
+export const getResponses = {
+  /** Sending so many bytes takes about as long as decoding a block. */
+  bytesPerBlock: 16_384,
+  bytesPerMs: 262_144,
+  /** Smaller responses are not counted. */
+  bytesMin: 1024,
+  /** Their size is averaged over about 2 to the power of this many gets. */
+  averageShift: 5,
+} as const;
 
 export interface QueueLimits {
   /** Waiting requests at which the queue is full. */

@@ -78,6 +78,13 @@ export class Overload {
     return this.#missedMs;
   }
 
+  /** Whether the rule is in force, and calls of another kind have lately been refused too. */
+  isBesideAnother(nowMs: number): boolean {
+    const missedMs = this.missedMsAt(nowMs);
+    const refusals = [...(this.#metrics?.overloadedAtMs ?? [])];
+    return refusals.some(([kind, atMs]) => kind !== this.#kind && nowMs - atMs < missedMs);
+  }
+
   /** With false, `refusesEarly` need not be asked. That is the usual case. */
   concerns(call: TimedCall): boolean {
     return startOf(call) < call.arrivedMs || this.missedMsAt(call.arrivedMs) > 0;
