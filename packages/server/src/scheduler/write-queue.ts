@@ -213,10 +213,8 @@ export class WriteQueue {
       if (next === undefined) break;
       const { flow, item } = next;
       const { call } = item;
-      if (
-        call !== undefined &&
-        !this.overload.begins(call, next.sinceMs, proposedMs, this.#waiting.waitingBeside(flow))
-      )
+      const mayBeLate = call !== undefined && (call.ended || this.overload.missedMsAt(proposedMs) > 0);
+      if (mayBeLate && !this.overload.begins(call, next.sinceMs, proposedMs, this.#waiting.waitingBeside(flow)))
         continue;
       const { bytes, arrivedMs } = item;
       this.#saw(flow, proposedMs);
