@@ -79,7 +79,7 @@ async function threeMembers(
 ): Promise<readonly Figure[]> {
   const trio = await (security?.startTrio(server, "/registry/") ?? Trio.start(server));
   try {
-    const phases = await runLoad(trio.members, values, warmMinutes * periodsPerMinute + 1, security);
+    const phases = await runLoad(trio.members, values, Math.ceil(warmMinutes * periodsPerMinute) + 1, security);
     const name = `3 ${security === undefined ? "" : "secured "}members, ordinary load, ${values}`;
     const start = figuresOf(`${name}, first 20 s`, phases[1] as Phase, {});
     if (warmMinutes === 0) return start;

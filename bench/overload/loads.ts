@@ -24,7 +24,7 @@ export const surges: readonly Surge[] = [
   { name: "grants", kinds: ["grants"], cores: 0.15, ...twice, target: 0.7 },
   { name: "puts", kinds: ["puts"], cores: 0.15, ...twice, target: 0.7 },
   { name: "pages", kinds: ["pages"], ...twice, target: 0.7 },
-  { name: "connections", kinds: ["connections"], ...twice, target: 0.7 },
+  { name: "connections", kinds: ["connections"], cores: 0.2, ...twice, target: 0.7 },
   { name: "gets", kinds: ["gets"], cores: 0.1, ...twice, target: 0.7 },
   { name: "updates-5x-once", ...updates, factor: 5, attempts: 1, target: 0.7 },
   { name: "updates-5x", ...updates, factor: 5, attempts: 3, target: 0.35 },
