@@ -104,6 +104,7 @@ function summarize({ kinds, target }: Surge, runs: readonly SurgeResult[]): Reco
     "wasted writes %": Math.round(100 * wasted),
     "recovery s": Number(recoverySeconds.toFixed(1)),
     "light failures": failures,
+    "slowest light call ms": Math.max(...runs.flatMap(({ light }) => Object.values(light.ms).flat())),
     "lost leases": lostLeases,
     elections,
     met: isCalm && wasted <= wastedMax && shares.every((share) => share >= target),

@@ -25,6 +25,7 @@ export interface SurgeReport {
   readonly timeline: readonly number[];
   readonly light: Readonly<Record<"calls" | "failedUpdates" | "failedGets" | "failedProbes", number>> & {
     readonly lostLease: boolean;
+    readonly ms: Readonly<Record<string, readonly number[]>>;
   };
   readonly refused: number;
   readonly wasted: number;

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"etcd-ts.dev/interop/loads"
@@ -25,6 +24,8 @@ type lightReport struct {
 	FailedGets    int64 `json:"failedGets"`
 	FailedProbes  int64 `json:"failedProbes"`
 	LostLease     bool  `json:"lostLease"`
+	// How long each call took, by kind, in the order in which they ended.
+	Ms map[string][]int64 `json:"ms"`
 }
 
 // A client of another user and address that asks for little. Like a kubelet, it opens a connection for each probe.
@@ -50,27 +51,33 @@ func (l *lightClient) start() func() lightReport {
 	renewals, err := l.client.KeepAlive(ctx, lease.ID)
 	loads.Must(err)
 	began := time.Now()
-	var report lightReport
+	report := lightReport{Ms: map[string][]int64{}}
+	var mutex sync.Mutex
 	var group sync.WaitGroup
 	group.Go(func() {
 		for range renewals {
 		}
 		report.LostLease = ctx.Err() == nil
 	})
-	count := func(failures *int64, call func(context.Context) error) {
+	count := func(name string, failures *int64, call func(context.Context) error) {
 		group.Go(func() {
-			if err := withDeadline(*deadline, call); err != nil {
-				log.Printf("a call of the light client failed after %.0f s: %v", time.Since(began).Seconds(), err)
-				atomic.AddInt64(failures, 1)
+			called := time.Now()
+			err := withDeadline(*deadline, call)
+			mutex.Lock()
+			defer mutex.Unlock()
+			report.Ms[name] = append(report.Ms[name], time.Since(called).Milliseconds())
+			if err != nil {
+				log.Printf("the light client's %s failed after %.0f s: %v", name, time.Since(began).Seconds(), err)
+				*failures++
 			}
 		})
 	}
 	group.Go(func() {
 		for ; ctx.Err() == nil; time.Sleep(lightInterval) {
 			report.Calls++
-			count(&report.FailedUpdates, l.update)
-			count(&report.FailedGets, l.get)
-			count(&report.FailedProbes, l.probe)
+			count("update", &report.FailedUpdates, l.update)
+			count("get", &report.FailedGets, l.get)
+			count("probe", &report.FailedProbes, l.probe)
 		}
 	})
 	return func() lightReport {

@@ -10,6 +10,7 @@ import (
 	"context"
 	"encoding/json"
 	"flag"
+	"log"
 	"os"
 	"strings"
 	"sync"
@@ -211,6 +212,9 @@ func (s *surge) untilQuick() time.Duration {
 					mutex.Lock()
 					defer mutex.Unlock()
 					slowUntil = max(slowUntil, began+interval)
+					if began+interval > *deadline*3/2 {
+						log.Printf("one of the %s was still slow %v after the surge", name, began)
+					}
 				}
 				timer := time.AfterFunc(*deadline/2, markSlow)
 				if s.attempt(s.kinds[name], 0) != nil {
