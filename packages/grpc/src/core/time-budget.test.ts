@@ -35,8 +35,8 @@ test.each([
 
 test.each([
   [1, [20, 30, 40, 10]],
-  [0.5, [20, 15, 20, 5]],
-  [0.01, [20, 6, 8, 2]],
+  [0.5, [10, 30, 20, 5]],
+  [0.01, [1, 30, 2, 0.5]],
 ])("a thread that runs for %d of its busy time has the shares %j", (share, ms) => {
   const { budget, settle } = setUp();
   budget.runningShare = () => 0.1;

@@ -17,11 +17,13 @@ export const shares: Readonly<Record<Share, { readonly msMin: number; readonly p
 const names = Object.keys(shares) as Share[];
 /** One garbage collection can take this long, so a lower cap would only cost throughput. */
 const capMsMin = 20;
+/** A thread that seldom runs may go lower, because each hop of a write would otherwise wait for several periods of its CPU limit. */
+const shortCapMsMin = 5;
 /** An election timeout lasts at least this many times the cap, unless the cap is at its minimum. */
 const iterationsPerElectionMin = 10;
 
 assert(names.reduce((sum, name) => sum + shares[name].percent, 0) === 100, "the shares add up to the cap");
-assert(capMsMin * shares.queues.percent >= 100 * shares.queues.msMin, "one slice fits into the queues' share");
+assert(shortCapMsMin * shares.queues.percent >= 100 * shares.queues.msMin, "one slice fits into the queues' share");
 
 export interface BudgetClock {
   now(): number;
@@ -37,7 +39,7 @@ export interface BudgetSettings {
 export class TimeBudget {
   /** The share of its busy time in which the thread has lately had a core. The platform sets it, if it can tell. */
   runningShare = (): number => 1;
-  /** While this is set, apply and the queues get no turn, so that iterations are short. See sockets/accept-priority.ts. */
+  /** While this is set, only Raft and sending get their turn, so that iterations are short. See sockets/accept-priority.ts. */
   isAccepting = false;
   readonly #clock: BudgetClock;
   /** Since the end of the last measured iteration. A calm loop is not measured, since that takes a callback. */
@@ -63,9 +65,9 @@ export class TimeBudget {
     return this.#capMs;
   }
 
-  /** The share's part of the cap. A lack of CPU time does not lower that of reading, because all calls fail on old input. */
+  /** The share's part of the cap. A lack of CPU time does not lower that of apply, because all writes and most reads wait for it. */
   maxMs(share: Share): number {
-    return ((share === "reading" ? this.#fullCapMs : this.#capMs) * shares[share].percent) / 100;
+    return ((share === "apply" ? this.#fullCapMs : this.#capMs) * shares[share].percent) / 100;
   }
 
   /** What the share has left of this iteration. */
@@ -107,7 +109,7 @@ export class TimeBudget {
     }
     this.#loadMs = loadMs;
     // Under a CPU limit, a share would otherwise last until the thread is throttled, and each would cost a whole period.
-    this.#capMs = Math.max(capMsMin, this.#fullCapMs * this.runningShare());
+    this.#capMs = Math.max(shortCapMsMin, this.#fullCapMs * this.runningShare());
     this.#measuredFromMs = undefined;
     if (isBusy) this.measure();
   };
