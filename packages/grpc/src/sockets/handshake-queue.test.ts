@@ -49,3 +49,20 @@ test("endless connections neither stop the handshakes nor exceed the limit", () 
   for (let name = 32; name < 500; name++) loop.connect(name);
   expect(500 - loop.begun.length).toBeLessThanOrEqual(40);
 });
+
+test("a probe passes a crowd while that keeps arriving, but a second crowd does not", () => {
+  const loop = setUp();
+  for (let name = 0; name < 8; name++) loop.connect(name);
+  for (const name of ["probe", "second", "third"]) loop.connect(name, "b");
+  loop.connect(8);
+  loop.connect(9);
+  expect(loop.begun).toEqual(["probe"]);
+  loop.iterate(20);
+  expect([loop.begun.length, new Set(loop.begun).size, loop.queue.isEmpty]).toEqual([13, 13, true]);
+});
+
+test("nobody passes if each address has one connection", () => {
+  const loop = setUp();
+  for (let name = 0; name < 12; name++) loop.connect(name, String(name));
+  expect(loop.begun).toEqual([]);
+});

@@ -8,6 +8,8 @@
 const patienceMsMin = 1000;
 /** While connections keep arriving, one handshake begins in this many iterations. */
 const iterationsPerHandshakeMax = 16;
+/** While the addresses have this many handshakes waiting on average, that of a further address passes them. */
+const crowdMin = 4;
 /** Node reads the end of a socket's input in the iteration after its last bytes. */
 const iterationsMin = 2;
 
@@ -30,6 +32,8 @@ export class HandshakeQueue {
   readonly #ports: HandshakeQueuePorts;
   /** Addresses take turns, so that a probe from another machine gets through. Each list has the oldest first. */
   readonly #byAddress = new Map<string, Waiting[]>();
+  /** These are in `#byAddress` too. */
+  readonly #passing: Waiting[] = [];
   #count = 0;
   #isRunning = false;
   #iteration = 0;
@@ -53,7 +57,10 @@ export class HandshakeQueue {
   /** Returns the function to call when the connection has closed. */
   add(address: string, begin: () => void): () => void {
     const waiting: Waiting = { sinceMs: this.#ports.now(), iteration: this.#iteration, begin };
-    if (this.#byAddress.get(address)?.push(waiting) === undefined) this.#byAddress.set(address, [waiting]);
+    if (this.#byAddress.get(address)?.push(waiting) === undefined) {
+      if (this.#count >= crowdMin * Math.max(1, this.#byAddress.size)) this.#passing.push(waiting);
+      this.#byAddress.set(address, [waiting]);
+    }
     this.#count++;
     if (!this.#isRunning) this.#ports.defer(this.#onIterationEnd);
     this.#isRunning = true;
@@ -69,12 +76,15 @@ export class HandshakeQueue {
     const isAccepting = this.#acceptedIn === this.#iteration++;
     const excess = this.#count - this.#ports.waitingMax();
     const isDue = !isAccepting || excess >= 0 || this.#iteration - this.#begunIn >= iterationsPerHandshakeMax;
-    if (isDue) this.#beginNext();
+    const passing = this.#take(this.#passing);
+    if (passing !== undefined) this.#begin(passing);
+    else if (isDue) this.#beginNext();
     // Several clients may have sent their hello in one iteration.
     if (excess > 0) this.#beginNext();
     this.#isRunning = this.#count > 0;
     if (this.#isRunning) return this.#ports.defer(this.#onIterationEnd);
     this.#byAddress.clear();
+    this.#passing.length = 0;
     this.#isNewestFirst = false;
   };
 
@@ -84,12 +94,16 @@ export class HandshakeQueue {
       if (list.length === 0 || waiting !== undefined) this.#byAddress.delete(address);
       if (waiting === undefined) continue;
       if (list.length > 0) this.#byAddress.set(address, list);
-      const { begin } = waiting;
-      waiting.begin = undefined;
-      this.#count--;
       this.#begunIn = this.#iteration;
-      return begin?.();
+      return this.#begin(waiting);
     }
+  }
+
+  #begin(waiting: Waiting): void {
+    const { begin } = waiting;
+    waiting.begin = undefined;
+    this.#count--;
+    begin?.();
   }
 
   #take(list: Waiting[]): Waiting | undefined {

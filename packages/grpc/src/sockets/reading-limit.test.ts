@@ -13,7 +13,7 @@ function setUp() {
   const iterate = () => {
     for (const callback of deferred.splice(0)) callback();
   };
-  return { clock, limit, iterate };
+  return { budget, clock, limit, iterate };
 }
 
 test.each([16_384, 50])("chunks of %d bytes are read for the share, and again in the next iteration", (bytes) => {
@@ -42,6 +42,18 @@ test("the connections that have sent least get the first turns, and nobody passe
   wait(5);
   for (let count = 0; count < 4; count++) iterate();
   expect([turns, limit.admits(1, clock.nowMs)]).toEqual([[3, 40, 5, 800, 900], true]);
+});
+
+test("a connection with a backlog gets no turn while connections are being accepted", () => {
+  const { budget, limit, iterate } = setUp();
+  const takeTurn = vi.fn();
+  budget.isAccepting = true;
+  limit.wait({ recentFrames: () => 900, takeTurn });
+  for (let count = 0; count < 5; count++) iterate();
+  expect(takeTurn).not.toHaveBeenCalled();
+  budget.isAccepting = false;
+  iterate();
+  expect(takeTurn).toHaveBeenCalledOnce();
 });
 
 test("a connection that had to wait gets its chunks as one, and only a busy one has its lag measured", async () => {

@@ -23,7 +23,7 @@ export interface ReadingPorts {
   now(): number;
   /** Runs `callback` at the end of this iteration, or of the next one if called from there. */
   defer(callback: () => void): void;
-  readonly budget: Pick<TimeBudget, "maxMs" | "measure">;
+  readonly budget: Pick<TimeBudget, "isAccepting" | "maxMs" | "measure">;
 }
 
 export class ReadingLimit {
@@ -64,6 +64,7 @@ export class ReadingLimit {
   };
 
   readonly #giveTurns = (): void => {
+    if (this.#ports.budget.isAccepting) return this.#ports.defer(this.#giveTurns);
     this.#ports.budget.measure();
     const beganMs = this.#ports.now();
     const waiting = this.#waiting
