@@ -26,6 +26,8 @@ export interface RequestContext {
   readonly ended: boolean;
   /** It is set while its write is proposed and has no result. It may then be applied although the call has ended. */
   isProposed?: boolean;
+  /** @internal It is set once the overload rule has let its write in, so that the rule is asked only once. */
+  isLetIn?: boolean;
   /** @internal It is set for a write with an id. */
   readonly attempt?: Attempt | undefined;
   /** @internal See `Writer`. */

@@ -142,7 +142,7 @@ export class Requests {
     if (requester.caller === undefined) return requester.refuse("invalidAuthToken");
     // Every client's write passes here with its flow and its cost, before anything is queued or proposed.
     const flow = requester.flow ?? memberFlow;
-    if (writes.refusesEarly(flow, requester)) return;
+    if (requester.isLetIn !== true && writes.refusesEarly(flow, requester)) return;
     const pending = new PendingWrite(this.#ports, requester, write, done);
     const ticket = writes.admit(flow, pending.bytes, write.checkedMs ?? requester.arrivedMs);
     if (ticket !== undefined) return pending.propose(ticket);
@@ -154,7 +154,8 @@ export class Requests {
   /** For a write that is not decoded yet. Returns true if the member is overloaded, and will refuse it. */
   refusesEarly(requester: RequestContext): boolean {
     const { writes, scheduler } = this.#ports;
-    return writes.refusesEarly(requester.flow ?? memberFlow, requester, scheduler.queues.reads);
+    requester.isLetIn = !writes.refusesEarly(requester.flow ?? memberFlow, requester, scheduler.queues.reads);
+    return !requester.isLetIn;
   }
 
   get msSinceSerializableRead(): number {

@@ -36,6 +36,8 @@ export class Context implements RequestContext {
   readonly call: ServerCall;
   isProposed = false;
   /** @internal */
+  isLetIn = false;
+  /** @internal */
   attempt: Attempt | undefined = undefined;
   readonly #member: ContextMember;
   readonly #credentials: Credentials;

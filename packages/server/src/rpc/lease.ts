@@ -25,22 +25,30 @@ export type LeaseMember = Pick<
 export function leaseServices(member: LeaseMember): Handlers {
   return new Map([
     unary(lease.leaseGrant, (context, request, respond) => {
+      if (member.requests.refusesEarly(context)) return;
       const id = request.id === 0n ? member.ids.nextLeaseId() : request.id;
       const bytes = messageBytes(lease.leaseGrant.request, { id, ttl: request.ttl });
       const write = {
         field: InternalField.leaseGrant,
+        result: "leaseGrant",
         bytes,
         costBytes: costOfLeaseGrant(request),
         refusal: undefined,
-      };
-      member.requests.write(context, { ...write, result: "leaseGrant" }, (outcome) => {
+      } as const;
+      member.requests.write(context, write, (outcome) => {
         respond({ header: member.headerFields(outcome.revision), id: outcome.id, ttl: outcome.ttl });
       });
     }),
 
     unary(lease.leaseRevoke, (context, _request, respond, bytes) => {
-      const write = { field: InternalField.leaseRevoke, bytes, costBytes: 0, refusal: undefined };
-      member.requests.write(context, { ...write, result: "leaseRevoke" }, (outcome) => {
+      const write = {
+        field: InternalField.leaseRevoke,
+        result: "leaseRevoke",
+        bytes,
+        costBytes: 0,
+        refusal: undefined,
+      } as const;
+      member.requests.write(context, write, (outcome) => {
         respond({ header: member.headerFields(outcome.revision) });
       });
     }),
