@@ -16,10 +16,10 @@ const passwordBytesMax = 72;
 const abandoned: Refused = { refusal: { code: 1, message: "context canceled" } };
 
 /**
- * Each thread gets as much CPU time as the event loop, which serves all other calls. While both those and the sign-ins are
- * overloaded, and CPU time is short, a thread therefore pauses after each job, for a multiple of the job's time.
+ * Each thread gets as much CPU time as the event loop, which serves all other calls. While those are being refused and CPU
+ * time is short, a thread therefore pauses after each job, for a multiple of the job's time. It looks again after each step.
  */
-const pause = { factor: 2, jobMsMin: 1, msMax: 2000 } as const;
+const pause = { factor: 2, stepsMax: 4, jobMsMin: 1, msMax: 2000 } as const;
 
 export type Refused = { readonly refusal: Refusal };
 
@@ -32,6 +32,8 @@ export function comparedPart(password: string): string {
 export interface SignInOverload {
   readonly clock: Pick<Clock, "isShortOfCpu" | "now" | "setTimer">;
   readonly rule: Overload;
+  /** Grows while other calls are refused. */
+  otherRefusals(): number;
 }
 
 export class Passwords {
@@ -113,20 +115,25 @@ export class Passwords {
       await new Promise<void>((start) => this.#waiting.push(name, start));
     } else this.#running++;
     const beganMs = this.#overload?.clock.now() ?? 0;
+    const refusals = this.#overload?.otherRefusals() ?? 0;
     try {
       return await job();
     } finally {
-      this.#endJob(beganMs);
+      const jobMs = (this.#overload?.clock.now() ?? 0) - beganMs;
+      this.#pause(
+        Math.min(pause.factor * jobMs, pause.msMax) / pause.stepsMax,
+        jobMs < pause.jobMsMin ? 0 : pause.stepsMax,
+        refusals,
+      );
     }
   }
 
-  #endJob(beganMs: number): void {
-    if (this.#overload === undefined) return this.#handOver();
-    const { clock, rule } = this.#overload;
-    const nowMs = clock.now();
-    if (nowMs - beganMs < pause.jobMsMin || !rule.isBesideAnother(nowMs) || clock.isShortOfCpu?.() !== true)
+  #pause(stepMs: number, steps: number, refusalsBefore: number): void {
+    const overload = this.#overload;
+    const refusals = overload?.otherRefusals() ?? 0;
+    if (steps === 0 || refusals === refusalsBefore || overload?.clock.isShortOfCpu?.() !== true)
       return this.#handOver();
-    clock.setTimer(Math.min(pause.factor * (nowMs - beganMs), pause.msMax), () => this.#handOver());
+    overload.clock.setTimer(stepMs, () => this.#pause(stepMs, steps - 1, refusals));
   }
 
   #handOver(): void {

@@ -1,11 +1,12 @@
 import { expect, test } from "vitest";
+import { QueueMetrics } from "../metrics/queue-metrics.js";
 import { Overload } from "../scheduler/overload.js";
 import { Passwords } from "./passwords.js";
 
 const compareMs = 100;
 
 /** Sign-ins arrive for 20 s, in steps of 50 ms of virtual time. Returns their calls. */
-async function signIns(perStep, timeoutMs, { refusedKind, isShort } = {}) {
+async function signIns(perStep, timeoutMs, { refusesOthers, isShort } = {}) {
   let nowMs = 0;
   let running;
   const verify = () =>
@@ -14,16 +15,17 @@ async function signIns(perStep, timeoutMs, { refusedKind, isShort } = {}) {
     });
   const timers = new Map();
   const setTimer = (delayMs, callback) => timers.set(nowMs + delayMs, callback);
-  const metrics = { overloadedAtMs: new Map(), overloadRefusals: { with: () => ({ value: 0 }) } };
+  let refusals = 0;
   const overload = {
     clock: { now: () => nowMs, setTimer, isShortOfCpu: () => isShort },
-    rule: new Overload("sign-ins", metrics),
+    rule: new Overload("sign-ins"),
+    otherRefusals: () => refusals,
   };
   const passwords = new Passwords({ parallelMax: 1, verify }, 4, undefined, overload);
   const calls = [];
   for (; nowMs < 20_000; nowMs += 50) {
     for (const call of calls) if (nowMs - call.arrivedMs >= timeoutMs) call.end("timeout");
-    if (refusedKind !== undefined) metrics.overloadedAtMs.set(refusedKind, nowMs);
+    if (refusesOthers?.(nowMs)) refusals++;
     timers.get(nowMs)?.();
     if (running?.untilMs === nowMs) running.resolve(true);
     await new Promise((resolve) => setImmediate(resolve));
@@ -48,11 +50,25 @@ test("sign-ins without a deadline are never refused", async () => {
 });
 
 test.each([
-  { timeoutMs: 2000, refusedKind: "writes", isShort: true, perSecond: 3 },
-  { timeoutMs: 2000, refusedKind: "writes", isShort: false, perSecond: 10 },
-  { timeoutMs: 2000, refusedKind: "sign-ins", isShort: true, perSecond: 10 },
-  { timeoutMs: 30_000, refusedKind: "writes", isShort: true, perSecond: 10 },
-])("sign-ins leave CPU time to other calls only if both are overloaded: %j", async ({ perSecond, ...each }) => {
-  const served = (await signIns(1, each.timeoutMs, each)).filter(({ result }) => result === "ok");
+  ["other calls are refused", 3, { refusesOthers: () => true, isShort: true }],
+  ["the member has CPU time to spare", 10, { refusesOthers: () => true, isShort: false }],
+  ["nothing else is refused", 10, { isShort: true }],
+  ["the refusals have ended", 10, { refusesOthers: (nowMs) => nowMs < 9900, isShort: true }],
+])("if %s, %i sign-ins are served in a second", async (_case, perSecond, options) => {
+  const served = (await signIns(1, 30_000, options)).filter(({ result }) => result === "ok");
   expect(Math.round(served.filter(({ endedMs }) => endedMs >= 10_000).length / 10)).toBe(perSecond);
+});
+
+test.each([
+  ["writes", 2000, true],
+  ["writes", 200, false],
+  ["sign-ins", 2000, false],
+])("refused %s with a deadline of %i ms slow sign-ins down: %s", (kind, timeoutMs, isCounted) => {
+  const metrics = new QueueMetrics();
+  const rule = new Overload(kind, metrics);
+  const isRefused = [2, 2.5, 3].map((deadlines) => {
+    const arrivedMs = deadlines * timeoutMs;
+    return rule.refusesEarly({ timeoutMs, arrivedMs, startedMs: arrivedMs - timeoutMs, refuse: () => {} }, 0);
+  });
+  expect([isRefused, metrics.eventLoopRefusals > 0]).toEqual([[false, true, true], isCounted]);
 });

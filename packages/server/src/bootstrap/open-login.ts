@@ -22,7 +22,8 @@ export interface OpenedLogin extends LoginMeans {
 /** Throws `BootstrapError` when the flags or the keys that they name will not do. */
 export async function openLogin(env: Env, config: MemberConfig, queues?: QueueMetrics): Promise<OpenedLogin> {
   const waiting = new FairQueue<() => void>("passwords", env.clock, queues);
-  const overload = { clock: env.clock, rule: new Overload("sign-ins", queues) };
+  const otherRefusals = (): number => queues?.eventLoopRefusals ?? 0;
+  const overload = { clock: env.clock, rule: new Overload("sign-ins", queues), otherRefusals };
   const passwords = new Passwords(env.bcrypt, config.bcryptCost, waiting, overload);
   const means = { passwords, trustsCertificates: config.clientTls.clientCertAuth };
   const options = parseTokenOptions(config.authToken);

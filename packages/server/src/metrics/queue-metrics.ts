@@ -10,4 +10,6 @@ export class QueueMetrics {
   /** These two are labelled with the kind of call instead. */
   readonly overloadRefusals: LabelledNumbers = new LabelledNumbers();
   readonly overloadedAtMs: Map<OverloadKind, number> = new Map();
+  /** The refusals that show an overloaded event loop: those of calls with a usual deadline, except sign-ins. */
+  eventLoopRefusals = 0;
 }

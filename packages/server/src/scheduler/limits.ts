@@ -137,6 +137,8 @@ export const overload = {
   seriesDeadlines: 2,
   /** The rate of a queue is measured over the missed deadline, and at least over this time. */
   rateSpanMsMin: 1000,
+  /** A shorter deadline may be too short for a healthy cluster. This is what a member sees of a deadline of one second. */
+  usualTimeoutMsMin: 900,
   /** It bounds the memory of the refusals that wait to be sent. */
   refusalDelayMsMax: 2000,
 } as const;
@@ -165,6 +167,8 @@ export const writes = {
   sharedForMs: 3000,
   /** Room beside the window for flows that have nothing waiting. */
   expressBytesMax: 32_768,
+  /** Waiting writes that are refused, or have ended, in one iteration. When an overload begins, thousands are late at once. */
+  droppedPerIteration: 256,
   /** No write is proposed while more committed entries than this are not applied; see `waitLimits`. */
   applyLagMax: 4000,
 } as const;

@@ -78,13 +78,6 @@ export class Overload {
     return this.#missedMs;
   }
 
-  /** Whether the rule is in force, and calls of another kind have lately been refused too. */
-  isBesideAnother(nowMs: number): boolean {
-    const missedMs = this.missedMsAt(nowMs);
-    const refusals = [...(this.#metrics?.overloadedAtMs ?? [])];
-    return refusals.some(([kind, atMs]) => kind !== this.#kind && nowMs - atMs < missedMs);
-  }
-
   /** With false, `refusesEarly` need not be asked. That is the usual case. */
   concerns(call: TimedCall): boolean {
     return startOf(call) < call.arrivedMs || this.missedMsAt(call.arrivedMs) > 0;
@@ -201,9 +194,16 @@ export class Overload {
     const fullDelayMs = timeoutMs * (1 - overload.waitShare);
     const dueMs = Math.min(startedMs + fullDelayMs, nowMs + overload.refusalDelayMsMax);
     if (timeoutMs >= this.#missedMs * overload.waitShare) this.#surplus += (dueMs - startedMs) / fullDelayMs;
-    if (this.#refusals !== undefined) this.#refusals.value++;
-    this.#metrics?.overloadedAtMs.set(this.#kind, nowMs);
+    this.#countRefusal(timeoutMs, nowMs);
     call.refuse(overloaded, dueMs);
+  }
+
+  #countRefusal(timeoutMs: number, nowMs: number): void {
+    const metrics = this.#metrics;
+    if (metrics === undefined || this.#refusals === undefined) return;
+    this.#refusals.value++;
+    metrics.overloadedAtMs.set(this.#kind, nowMs);
+    if (this.#kind !== "sign-ins" && timeoutMs >= overload.usualTimeoutMsMin) metrics.eventLoopRefusals++;
   }
 
   #prolong(nowMs: number): void {

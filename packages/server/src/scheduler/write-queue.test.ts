@@ -6,7 +6,11 @@ import { WriteQueue, type WriteTicket } from "./write-queue.js";
 class Log {
   nowMs = 0;
   isBehind = false;
-  readonly queue = new WriteQueue({ now: () => this.nowMs }, () => this.isBehind);
+  readonly deferred = [];
+  readonly queue = new WriteQueue(
+    { now: () => this.nowMs, defer: (work) => this.deferred.push(work) },
+    () => this.isBehind,
+  );
   readonly bytesOf: Record<string, number> = {};
   readonly refusals: Refusal[] = [];
   readonly entries: { readonly atMs: number; readonly ticket: WriteTicket; readonly done: () => void }[] = [];
@@ -240,4 +244,24 @@ test("a stopped queue refuses the writes that wait, and makes no later one wait 
   log.queue.stop();
   expect(log.refusals).toEqual(["stopped"]);
   expect(log.queue.admit("a", 100, 0)).toBeDefined();
+});
+
+test("thousands of abandoned writes leave the queue over several iterations, and those behind them follow", () => {
+  const log = new Log();
+  let looked = 0;
+  let isServed = false;
+  log.isBehind = true;
+  for (let i = 0; i < 3000; i++) log.write("busy", 1300, undefined, () => ++looked > 0);
+  log.write("busy", 1300, () => {
+    isServed = true;
+  });
+  log.isBehind = false;
+  log.queue.drain();
+  const first = looked;
+  log.queue.drain();
+  expect(looked).toBe(first);
+  let iterations = 1;
+  for (; log.deferred.length > 0; iterations++) log.deferred.shift()();
+  log.advance(10);
+  expect([iterations, isServed]).toEqual([12, true]);
 });

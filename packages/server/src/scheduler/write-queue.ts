@@ -6,6 +6,7 @@
  * Sizes are costs in bytes: the request, and an allowance for the time that applying it takes.
  */
 
+import type { TimeBudget } from "@etcd-ts/grpc/internal";
 import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import { deadlineExceeded, type Refusal } from "../refusal.js";
@@ -41,6 +42,8 @@ export interface WaitingWrite {
   refuse(refusal: Refusal): void;
 }
 
+type QueueClock = Pick<Clock, "defer" | "idleMs" | "now">;
+
 /** Writes count as a backlog when one has taken this long, or when they are so many or so large that one soon may. */
 const backlog = { latencyMs: 100, bytes: 4 << 20 } as const;
 
@@ -49,7 +52,8 @@ const usualHeartbeatMs = 100;
 
 export class WriteQueue {
   readonly overload: Overload;
-  readonly #clock: Pick<Clock, "idleMs" | "now">;
+  readonly #clock: QueueClock;
+  readonly #budget: TimeBudget | undefined;
   readonly #waiting: FairQueue<WaitingWrite>;
   /** Holds back all writes, whatever room the window has. */
   #mustWait: () => boolean;
@@ -67,14 +71,10 @@ export class WriteQueue {
   #latencyMs = 0;
   #isDraining = false;
 
-  constructor(
-    clock: Pick<Clock, "idleMs" | "now">,
-    mustWait: () => boolean = () => false,
-    metrics?: QueueMetrics,
-    bytesMax?: number,
-  ) {
+  constructor(clock: QueueClock, mustWait: () => boolean = () => false, metrics?: QueueMetrics, bytesMax?: number) {
     this.overload = new Overload("writes", metrics);
-    const heartbeatMs = schedulerOf(clock)?.budget.capMs ?? usualHeartbeatMs;
+    this.#budget = schedulerOf(clock)?.budget;
+    const heartbeatMs = this.#budget?.capMs ?? usualHeartbeatMs;
     this.#window = new WriteWindow(heartbeatMs);
     this.#applyLimit = new ApplyLimit(heartbeatMs / 2);
     this.#clock = clock;
@@ -177,7 +177,9 @@ export class WriteQueue {
     const isIdle = idleMs - this.#ticked.idleMs > (nowMs - this.#ticked.nowMs) / 2;
     this.#ticked = { nowMs, idleMs };
     this.#window.tick(this.overload.missedMsAt(nowMs));
-    this.#applyLimit.tick({ isIdleWithBacklog: isIdle && this.#waiting.depth > 0 });
+    // Asking costs a system call, which a member without writes need not make.
+    const runningShare = nowMs - this.#lastWriteMs < writes.sharedForMs ? (this.#budget?.runningShare() ?? 1) : 1;
+    this.#applyLimit.tick({ isIdleWithBacklog: isIdle && this.#waiting.depth > 0, runningShare });
     this.drain();
   }
 
@@ -208,14 +210,17 @@ export class WriteQueue {
     if (this.#isDraining || this.#waiting.depth === 0) return;
     this.#isDraining = true;
     const proposedMs = this.#clock.now();
+    let dropped = 0;
     while (this.#hasRoom(proposedMs) && !this.#mustWait()) {
       const next = this.#waiting.shift(undefined, proposedMs);
       if (next === undefined) break;
       const { flow, item } = next;
       const { call } = item;
       const mayBeLate = call !== undefined && (call.ended || this.overload.missedMsAt(proposedMs) > 0);
-      if (mayBeLate && !this.overload.begins(call, next.sinceMs, proposedMs, this.#waiting.waitingBeside(flow)))
-        continue;
+      if (mayBeLate && !this.overload.begins(call, next.sinceMs, proposedMs, this.#waiting.waitingBeside(flow))) {
+        if (++dropped < writes.droppedPerIteration) continue;
+        return this.#clock.defer(this.#drainAgain);
+      }
       const { bytes, arrivedMs } = item;
       this.#saw(flow, proposedMs);
       this.#window.shares.add(flow, bytes, proposedMs);
@@ -227,6 +232,11 @@ export class WriteQueue {
     }
     this.#isDraining = false;
   }
+
+  readonly #drainAgain = (): void => {
+    this.#isDraining = false;
+    this.drain();
+  };
 }
 
 /** For a write that has not waited. `inFlightBytes` is 0 for one that passes beside the window. */

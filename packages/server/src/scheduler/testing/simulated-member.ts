@@ -43,7 +43,11 @@ export class SimulatedMember {
   stalledUntilMs = 0;
   readonly calls: SimulatedCall[] = [];
   readonly applied: SimulatedCall[] = [];
-  readonly queue: WriteQueue = new WriteQueue({ now: () => this.nowMs, idleMs: () => this.#idleMs });
+  readonly queue: WriteQueue = new WriteQueue({
+    now: () => this.nowMs,
+    idleMs: () => this.#idleMs,
+    defer: (work) => this.after(1, work),
+  });
   readonly #timers = new Map<number, (() => void)[]>();
   readonly #log: { readonly call: SimulatedCall; readonly ticket: WriteTicket; finish(): void }[] = [];
   #cpuMs = 0;
