@@ -47,7 +47,7 @@ async function requestsDuringBurst({ iterationMs, readMs }) {
 
 test.each([
   { iterationMs: 1, readMs: 0.1, least: 90, most: 100 },
-  { iterationMs: 1, readMs: 4, least: 1, most: 5 },
+  { iterationMs: 1, readMs: 4, least: 10, most: 20 },
   { iterationMs: 125, readMs: 4, least: 20, most: 50 },
 ])(
   "connections and reads of $readMs ms take turns in iterations of $iterationMs ms, and no input is lost",
@@ -76,6 +76,26 @@ test("handshakes pause reading only for as long as it has taken", async () => {
   }
   expect(reads).toBeGreaterThanOrEqual(15);
   expect(reads).toBeLessThanOrEqual(25);
+});
+
+test("accepts get as much time as the turns of other work take, however long those are", async () => {
+  let nowMs = 0;
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+  onTestFinished(() => clock.mockRestore());
+  const priority = new AcceptPriority();
+  const spentMs = { accepts: 0, turns: 0 };
+  for (let accepts = 0; accepts < 1000; accepts++) {
+    priority.accepted();
+    if (!priority.isPausing) priority.readMs += 4;
+    const turnMs = loopBudget.isAccepting ? 0 : 40;
+    spentMs.accepts += 1;
+    spentMs.turns += turnMs;
+    nowMs += 1 + turnMs;
+    await iteration();
+  }
+  await iteration();
+  expect(spentMs.turns / spentMs.accepts).toBeGreaterThan(0.5);
+  expect(spentMs.turns / spentMs.accepts).toBeLessThan(2);
 });
 
 test("a flood of connections leaves turns to reading and to apply, and takes none once it has ended", async () => {

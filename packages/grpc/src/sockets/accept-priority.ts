@@ -15,7 +15,10 @@ import { setImmediate } from "./real-timers.js";
 const pauseMsMin = 1;
 /** Accepts prolong a pause by no more than this. The time matters when other work, such as that for peers, keeps iterations long. */
 const pauseMax = { iterations: 128, ms: 250 } as const;
-/** While accepts prolong a pause, apply and the queues have their turn only once in so many iterations. */
+/**
+ * While accepts prolong a pause, reading, apply and the queues have their turn at most once in so many iterations. The accepts
+ * also get as much time as the last turn took.
+ */
 const iterationsPerTurn = 8;
 
 export class AcceptPriority {
@@ -26,6 +29,9 @@ export class AcceptPriority {
   /** Iterations in a row in which a connection was accepted. It is undefined outside a burst. */
   #iterations: number | undefined;
   #pause: { readonly iteration: number; readonly beganMs: number; readonly readMs: number } | undefined;
+  #isProlonged = false;
+  #iterationEndedMs = 0;
+  #nextTurn = { iteration: 0, atMs: 0 };
   readonly #resumes: (() => void)[] = [];
 
   /** Whether a connection should leave its input unread, and call `afterPause`. */
@@ -38,8 +44,10 @@ export class AcceptPriority {
     return (this.#iterations ?? 0) > 1;
   }
 
+  /** It does not wait while only accepts prolong the pause, because `TimeBudget.isAccepting` then limits the turns. */
   afterPause(resume: () => void): void {
-    this.#resumes.push(resume);
+    if (this.#isProlonged) resume();
+    else this.#resumes.push(resume);
   }
 
   accepted(): void {
@@ -56,6 +64,7 @@ export class AcceptPriority {
   #watch(): void {
     if (this.#iterations !== undefined) return;
     this.#iterations = 0;
+    this.#iterationEndedMs = performance.now();
     this.readMs = 0;
     setImmediate(this.#onIterationEnd);
   }
@@ -75,18 +84,32 @@ export class AcceptPriority {
     const pause = this.#pause;
     if (pause === undefined) {
       if (this.readMs >= pauseMsMin) this.#pause = { iteration, beganMs: nowMs, readMs: this.readMs };
-    } else {
-      const isProlonged = hasAccepted && iteration - pause.iteration < pauseMax.iterations;
-      if (nowMs - pause.beganMs >= (isProlonged ? pauseMax.ms : 0) + pause.readMs) this.#endPause();
+    } else if (nowMs - pause.beganMs >= pause.readMs) {
+      const isShort =
+        iteration - pause.iteration < pauseMax.iterations && nowMs - pause.beganMs < pause.readMs + pauseMax.ms;
+      this.#isProlonged = hasAccepted && isShort;
+      if (this.#isProlonged) this.#resume();
+      else this.#endPause();
     }
-    loopBudget.isAccepting = this.isPausing && hasAccepted && iteration % iterationsPerTurn !== 0;
+    if (!loopBudget.isAccepting) {
+      const turnMs = Math.min(nowMs - this.#iterationEndedMs, pauseMax.ms);
+      this.#nextTurn = { iteration: iteration + iterationsPerTurn - 1, atMs: nowMs + turnMs };
+    }
+    const isTurnDue = iteration >= this.#nextTurn.iteration && nowMs >= this.#nextTurn.atMs;
+    loopBudget.isAccepting = this.isPausing && hasAccepted && !isTurnDue;
+    this.#iterationEndedMs = nowMs;
     this.readMs = 0;
     setImmediate(this.#onIterationEnd);
   };
 
   #endPause(): void {
     this.#pause = undefined;
+    this.#isProlonged = false;
     loopBudget.isAccepting = false;
+    this.#resume();
+  }
+
+  #resume(): void {
     for (const resume of this.#resumes.splice(0)) resume();
   }
 }

@@ -25,7 +25,7 @@ test.each([16_384, 50])("chunks of %d bytes are read for the share, and again in
   expect(limit.admits(bytes, clock.nowMs)).toBe(true);
 });
 
-test("the connections that have sent least get the first turns, and nobody passes those that wait", () => {
+test("light connections go first, busy ones have a share of their own, and nobody passes those that wait", () => {
   const { clock, limit, iterate } = setUp();
   const turns = [];
   const wait = (frames) => {
@@ -35,13 +35,13 @@ test("the connections that have sent least get the first turns, and nobody passe
     };
     limit.wait({ recentFrames: () => frames, takeTurn });
   };
-  for (const frames of [900, 3, 800, 40]) wait(frames);
+  for (const frames of [900, 40, 3, 800, 20, 700]) wait(frames);
   iterate();
   iterate();
-  expect([turns, limit.admits(1, clock.nowMs)]).toEqual([[3, 40], false]);
+  expect([turns.splice(0), limit.admits(1, clock.nowMs)]).toEqual([[40, 3, 700, 800], false]);
   wait(5);
   for (let count = 0; count < 4; count++) iterate();
-  expect([turns, limit.admits(1, clock.nowMs)]).toEqual([[3, 40, 5, 800, 900], true]);
+  expect([turns, limit.admits(1, clock.nowMs)]).toEqual([[20, 5, 900], true]);
 });
 
 test("a connection with a backlog gets no turn while connections are being accepted", () => {

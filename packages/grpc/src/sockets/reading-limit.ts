@@ -12,6 +12,9 @@ import { setImmediate } from "./real-timers.js";
 /** The measurement starts after so many bytes, because a callback for each small chunk would slow a calm event loop. */
 const unmeasuredBytesMax = 1024;
 
+/** A connection with so few recent frames has no backlog of its own. */
+export const lightFramesMax = 64;
+
 export interface WaitingReader {
   /** About how many frames it has read lately. */
   recentFrames(nowMs: number): number;
@@ -66,22 +69,33 @@ export class ReadingLimit {
   readonly #giveTurns = (): void => {
     if (this.#ports.budget.isAccepting) return this.#ports.defer(this.#giveTurns);
     this.#ports.budget.measure();
-    const beganMs = this.#ports.now();
-    const waiting = this.#waiting
-      .splice(0)
-      .map((reader) => ({ reader, frames: reader.recentFrames(beganMs) }))
+    const nowMs = this.#ports.now();
+    const waiting = this.#waiting.splice(0).map((reader) => ({ reader, frames: reader.recentFrames(nowMs) }));
+    const light = waiting.filter(({ frames }) => frames <= lightFramesMax).map(({ reader }) => reader);
+    const busy = waiting
+      .filter(({ frames }) => frames > lightFramesMax)
       .sort((a, b) => a.frames - b.frames)
       .map(({ reader }) => reader);
+    // Each group has a share, because a stream of new connections would otherwise starve the busy ones.
+    try {
+      this.#takeTurns(light);
+    } finally {
+      this.#takeTurns(busy);
+    }
+  };
+
+  #takeTurns(readers: WaitingReader[]): void {
+    const beganMs = this.#ports.now();
     let next = 0;
     try {
       do {
-        const reader = waiting[next++];
-        if (reader?.takeTurn() === true) waiting.push(reader);
-      } while (next < waiting.length && this.#ports.now() - beganMs < this.#shareMs);
+        const reader = readers[next++];
+        if (reader?.takeTurn() === true) readers.push(reader);
+      } while (next < readers.length && this.#ports.now() - beganMs < this.#shareMs);
     } finally {
-      for (const reader of waiting.slice(next)) this.wait(reader);
+      for (const reader of readers.slice(next)) this.wait(reader);
     }
-  };
+  }
 }
 
 /** Shared by all sockets of this process, as its event loop is. */

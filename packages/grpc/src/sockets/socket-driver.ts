@@ -11,7 +11,7 @@ import { ChunkPool, type OutputChunk } from "../core/output.js";
 import { acceptPriority } from "./accept-priority.js";
 import { flushBatch } from "./flush-batch.js";
 import type { NodeTimers } from "./node-timers.js";
-import { readingLimit, type WaitingReader } from "./reading-limit.js";
+import { lightFramesMax, readingLimit, type WaitingReader } from "./reading-limit.js";
 import { setImmediate, setTimeout } from "./real-timers.js";
 
 /** The pool of all sockets of this process: chunks are of Node's kind, so that writing them makes no copy. */
@@ -29,8 +29,6 @@ const heavyChunk = { bytes: 32 * 1024, frames: 256, ms: 1 } as const;
 const turn = { frames: 128, bytesMin: 4096, bytesMax: 65_536 } as const;
 /** The count of recent frames halves in this time. */
 const framesHalfLifeMs = 1000;
-/** A connection with so few recent frames has no backlog of its own. Its lag is not measured, so it is not refused for that. */
-const lightFramesMax = 64;
 
 export class SocketDriver implements WaitingReader {
   readonly #socket: Socket;
@@ -113,6 +111,7 @@ export class SocketDriver implements WaitingReader {
     return false;
   }
 
+  /** The lag of a light connection is not measured, so its calls are not refused for that. */
   #fellBehind(nowMs: number): void {
     if (this.recentFrames(nowMs) > lightFramesMax) this.#connection.fellBehind(nowMs);
   }
