@@ -43,11 +43,16 @@ export class VoterProbe {
     this.#ports = ports;
   }
 
-  /** The checks begin when all these voters serve and follow one leader. */
+  /**
+   * The checks begin when all these voters serve, follow one leader, and have no proposal pending. Near the storage quota, a
+   * proposal that an earlier fault has lost delays the member's other writes until it times out.
+   */
   start(voters: readonly Node[]): void {
     if (this.#isStopped) return;
     const leader = this.#cluster.leader?.member;
-    if (leader === undefined || !voters.every(({ serving, member }) => serving && member?.leader === leader.memberId)) {
+    const isSettled = ({ serving, member }: Node): boolean =>
+      serving && member?.leader === leader?.memberId && member?.proposalsPending === 0;
+    if (leader === undefined || !voters.every(isSettled)) {
       this.#cluster.world.schedule(intervalMs, () => this.start(voters));
       return;
     }

@@ -159,8 +159,12 @@ export class Operator {
       (a, b) => Number(b.check === "data") - Number(a.check === "data"),
     )) {
       let isFollowed = false;
+      const hashCommands = steps.flatMap(({ commands }) => commands).filter((each) => each.includes("endpoint hashkv"));
+      const askedReplicas = this.#site.replicas.nodes.filter(({ clientUrl }) =>
+        hashCommands.join().includes(clientUrl),
+      );
       for (const { text, commands } of steps) {
-        const action = this.#actionFor(`${message} ${text}`, text, commands);
+        const action = this.#actionFor(`${message} ${text}`, text, commands, askedReplicas);
         if (action === undefined) continue;
         this.#site.note(`following doctor: ${text}`);
         this.steps++;
@@ -177,6 +181,7 @@ export class Operator {
     context: string,
     text: string,
     commands: readonly string[],
+    askedReplicas: readonly Node[],
   ): (() => Promise<"wait" | undefined>) | undefined {
     const site = this.#site;
     const named = (nodes: readonly Node[], where: string): Node | undefined =>
@@ -187,7 +192,6 @@ export class Operator {
       /restore a backup/i.test(text) || commands.some((each) => each.startsWith("etcdutl snapshot restore"));
     if (restores && site.situation.hasBackup) return () => this.restore(this.#random).then(() => "wait");
     const isWrong = (node: Node): boolean => site.canary.isWrong(node);
-    const askedReplicas = site.replicas.nodes.filter(({ clientUrl }) => commands.join().includes(clientUrl));
     if (/a snapshot has replaced the other version/.test(text) && [...site.members, ...askedReplicas].every(isWrong))
       return () => this.#rewrite();
     if (/move the database away/.test(text) && site.endpoints.some(isWrong))
