@@ -15,8 +15,11 @@ tracingChannel<unknown, TracedCall>("etcd-ts:call").subscribe({
     propagation.inject(trace.setSpan(context.active(), span), call.headers);
   },
   error(call) {
+    const name = call.error instanceof Error ? call.error.name : "_OTHER";
+    // The type has few values: the reason, such as `leaseNotFound`, the gRPC code, or the error's name.
+    const type = isEtcdError(call.error) ? (call.error.reason ?? String(call.error.code)) : name;
     const status = { code: SpanStatusCode.ERROR, message: String(call.error) };
-    spans.get(call)?.setStatus(status).setAttribute("error.type", typeOf(call.error));
+    spans.get(call)?.setStatus(status).setAttribute("error.type", type);
   },
   asyncEnd(call) {
     spans.get(call)?.setAttributes({ "server.address": call.server?.address, "server.port": call.server?.port }).end();
@@ -24,9 +27,3 @@ tracingChannel<unknown, TracedCall>("etcd-ts:call").subscribe({
   end() {},
   asyncStart() {},
 });
-
-/** One of few values: the reason, such as `leaseNotFound`, the gRPC code, or the error's name. */
-function typeOf(error: unknown): string {
-  if (isEtcdError(error)) return error.reason ?? String(error.code);
-  return error instanceof Error ? error.name : "_OTHER";
-}
