@@ -35,7 +35,12 @@ export function waitForDeletion(
           void client
             .sleep(delayMs * (1 + client.clock.random()), signal)
             .then(() => signal.aborted || resolve("unknown"));
-        const onInterrupted = (): void => readAgainAfter(interruptedMs);
+        let isInterrupted = false;
+        // Each failed attempt to resume reports again, and each timer would add a listener to the signal.
+        const onInterrupted = (): void => {
+          if (!isInterrupted) readAgainAfter(interruptedMs);
+          isInterrupted = true;
+        };
         const onError = (error: unknown): void => {
           if (isCompactedError(error) || error instanceof HistoryChangedError) resolve("unknown");
           else reject(error);
