@@ -373,6 +373,7 @@ class Stream {
   #sendingEnded = false;
   #broken = false;
   #unreadBytes = 0;
+  #readBytes = 0;
   #blocked = false;
   #onData: ((chunk: Uint8Array) => void) | undefined;
   #onEnd: ((error: Error | undefined) => void) | undefined;
@@ -457,10 +458,10 @@ class Stream {
   /** Closes it when the reader takes nothing for so long. */
   #watchTaking(silenceMsMax: number): void {
     const { sender } = this.#ends;
-    const unreadBytes = this.#unreadBytes;
+    const readBytes = this.#readBytes;
     sender.schedule(silenceMsMax, () => {
       if (!this.#blocked || this.#broken) return;
-      if (this.#unreadBytes < unreadBytes) return this.#watchTaking(silenceMsMax);
+      if (this.#readBytes > readBytes) return this.#watchTaking(silenceMsMax);
       this.break();
       // Over a silent connection nobody else tells.
       if (this.#wire.isSilent) this.#onClose?.();
@@ -482,6 +483,7 @@ class Stream {
 
   #read(bytes: Uint8Array): void {
     this.#unreadBytes -= bytes.length;
+    this.#readBytes += bytes.length;
     if (this.#blocked && this.#unreadBytes < unreadBytesMax / 2) {
       this.#blocked = false;
       this.#ends.sender.schedule(0, () => this.#onDrain?.());
