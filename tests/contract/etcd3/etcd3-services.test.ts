@@ -114,6 +114,8 @@ it("maintenance", async () => {
   await maintenance.hashKV({ revision: 0 }).catch(() => {});
   await expect(maintenance.moveLeader({ targetID: 1 })).rejects.toThrow("etcdserver: bad leader transferee");
   expect(await maintenance.downgrade({ action: "Validate", version: "3.6.0" })).toEqual({ header, version: "3.7" });
+  // The defragmentation may have made the database smaller.
+  const { dbSizeInUse } = await maintenance.status();
   const stream = await maintenance.snapshot();
   let sizeBytes = 0;
   await new Promise<void>((resolve, reject) => {
@@ -123,7 +125,7 @@ it("maintenance", async () => {
     stream.on("error", reject);
     stream.on("end", resolve);
   });
-  expect(sizeBytes).toBeGreaterThan(Number(status.dbSizeInUse));
+  expect(sizeBytes).toBeGreaterThan(Number(dbSizeInUse));
 });
 
 describe("options", () => {
