@@ -45,6 +45,16 @@ test("doctor says which members wait, and which have another size", () => {
   expect(sizes).toMatch(/"warning"[^}]*the largest counts: m1 has 1, m2 has 2/);
 });
 
+test("doctor advises the certificates first if a majority is silent because of them", () => {
+  const firstStep = (error) => {
+    const silent = { kind: "failed", error };
+    const results = JSON.parse(resultsFor([running("1", "0", [], 3), silent, silent]));
+    return results.find(({ check }) => check === "quorum").steps[0].text;
+  };
+  expect(firstStep("remote error: tls: unknown certificate authority")).toMatch(/may be running.*m2, m3.*--cert/);
+  expect(firstStep("connect: connection refused")).toMatch(/^Restart or reconnect at least 1 of: m2, m3/);
+});
+
 test.each([
   ["There is no place.", "learner-limit", ["member remove 3"]],
   ["A new member waits, whatever --max-learners is.", "other", null],

@@ -85,6 +85,7 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
       checkNames[finding.kind] ?? "members",
       isCritical(finding, survey) ? "critical" : "warning",
       sentence(finding, state, words).trim() + (error ? ` The error was: ${error}.` : ""),
+      ...(finding.kind === "noQuorum" ? handshakeSteps(survey) : []),
       ...steps,
     );
   });
@@ -97,6 +98,14 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
     ...checkEndpoints(survey),
     ...checkSize(context),
   ];
+}
+
+/** Voters that look lost only because of a certificate may still have a quorum among themselves. */
+function handshakeSteps({ state }: Survey): readonly Step[] {
+  const voters = state.members.filter(({ isLearner, probe }) => !isLearner && isCertificateRefused(probe));
+  if (voters.length === 0) return [];
+  const text = `These members may be running, because only the TLS handshake with them fails: ${voters.map(nameOf).join(", ")}. Do not count them as lost. ${checkTls}`;
+  return [{ text, commands: [] }];
 }
 
 function errorOf(finding: Finding): string | undefined {

@@ -92,4 +92,6 @@ test("a TLS server that refuses the operator's certificate stops the recovery, u
   expect(await planWith(url, [], true, "waiting-to-join")).toMatch(/^Plan:(?!.*peer URL).*m1 has not confirmed/s);
   const text = await planWith(url, [], true);
   expect(text).toMatch(/^Plan:.*a TLS server still runs at the peer URL of m2, so nothing was changed/s);
+  // The plan alone does not advise a command that would be refused.
+  expect(await planWith(url)).toMatch(/^Plan:(?!.*--apply).*a TLS server still runs at the peer URL of m2/s);
 });

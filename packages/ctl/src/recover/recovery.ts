@@ -50,12 +50,12 @@ export class Recovery {
       return this.#io.out(`The cluster has been recovered.\n${rest}`);
     }
     this.#io.out(planText(plan, survey, warnings));
-    if (!applies) return this.#io.out(applyAdvice(plan, survey));
-    if (lost === undefined) throw badArguments("--apply needs --lost, with the names or IDs of the lost members");
     if (running.length > 0) {
       const reason = `a TLS server still runs at the peer URL of ${running.map(labelOf).join(", ")}`;
       throw new ExitError(ExitCode.error, `${reason}, so nothing was changed; stop it, or repair the network`);
     }
+    if (!applies) return this.#io.out(applyAdvice(plan, survey));
+    if (lost === undefined) throw badArguments("--apply needs --lost, with the names or IDs of the lost members");
     const revision = await this.#apply(endpoint, plan, lost);
     const source = labelOf(plan.source);
     this.#io.out(`\n${source} has accepted the plan, and opens its data again.\n`);
