@@ -26,7 +26,7 @@ export function explainUnreachable(error: unknown, endpoints: readonly string[],
 function whyUnreachable(error: unknown, endpoints: readonly string[]): string | undefined {
   const [, why] = isEtcdError(error) ? (deadlineForm.exec(error.message) ?? []) : [];
   if (why === undefined || !isEtcdError(error)) return undefined;
-  if (isRefusalText(why)) return `the server refuses gRPC; "etcdctl endpoint status" says whether it is quarantined`;
+  if (isRefusalText(why)) return `the server refuses gRPC; "etcdctl doctor" says why`;
   const failure: ConnectionFailure | undefined = error.cause instanceof Error ? error.cause : undefined;
   if (failure !== undefined) return `transport: ${goText(failure, endpoints)}`;
   // There was a connection, which the server ended before it had spoken HTTP/2.

@@ -45,14 +45,17 @@ test("doctor says which members wait, and which have another size", () => {
   expect(sizes).toMatch(/"warning"[^}]*the largest counts: m1 has 1, m2 has 2/);
 });
 
-test("doctor advises the certificates first if a majority is silent because of them", () => {
-  const firstStep = (error) => {
-    const silent = { kind: "failed", error };
-    const results = JSON.parse(resultsFor([running("1", "0", [], 3), silent, silent]));
-    return results.find(({ check }) => check === "quorum").steps[0].text;
+test("doctor advises no restart or recovery of a majority that is silent because of a certificate", () => {
+  const refused = { kind: "failed", error: "remote error: tls: unknown certificate authority" };
+  const dead = { kind: "failed", error: "connect: connection refused" };
+  const quorumWith = (...others) => {
+    const results = JSON.parse(resultsFor([running("1", "0", [], 3), ...others]));
+    const { message, steps } = results.find(({ check }) => check === "quorum");
+    return [message, ...steps.map(({ text }) => text)].join("\n");
   };
-  expect(firstStep("remote error: tls: unknown certificate authority")).toMatch(/may be running.*m2, m3.*--cert/);
-  expect(firstStep("connect: connection refused")).toMatch(/^Restart or reconnect at least 1 of: m2, m3/);
+  expect(quorumWith(refused, refused)).toMatch(/^The TLS handshake fails with m2, m3.*\n.*--cert.*$/);
+  expect(quorumWith(refused, dead)).toMatch(/fails with m2\. .*not count it as lost\.\nRestart or reconnect/);
+  expect(quorumWith(dead, dead)).toMatch(/in term 2\.\nRestart or reconnect at least 1 of: m2, m3/);
 });
 
 test.each([

@@ -15,6 +15,7 @@ import {
   leaderOf,
   nameOf,
   nameOfId,
+  quorumOf,
   type RemedyContext,
   remedyFor,
   type Step,
@@ -81,13 +82,13 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
     if (finding.kind === "waiting") {
       return result("members", "warning", `${nameOf(finding.member)} does not take part: ${error}.`, ...steps);
     }
-    return result(
+    const found = result(
       checkNames[finding.kind] ?? "members",
       isCritical(finding, survey) ? "critical" : "warning",
       sentence(finding, state, words).trim() + (error ? ` The error was: ${error}.` : ""),
-      ...(finding.kind === "noQuorum" ? handshakeSteps(survey) : []),
       ...steps,
     );
+    return finding.kind === "noQuorum" ? withRefusedVoters(found, survey) : found;
   });
   const leader = leaderOf(state);
   const leadership = leader === undefined ? [] : [result("quorum", "ok", `${nameOfId(state, leader)} is the leader.`)];
@@ -100,12 +101,20 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
   ];
 }
 
-/** Voters that look lost only because of a certificate may still have a quorum among themselves. */
-function handshakeSteps({ state }: Survey): readonly Step[] {
-  const voters = state.members.filter(({ isLearner, probe }) => !isLearner && isCertificateRefused(probe));
-  if (voters.length === 0) return [];
-  const text = `These members may be running, because only the TLS handshake with them fails: ${voters.map(nameOf).join(", ")}. Do not count them as lost. ${checkTls}`;
-  return [{ text, commands: [] }];
+/** Voters that are silent only because of a certificate may be serving, so a majority of them gets no restart or recovery. */
+function withRefusedVoters(noQuorum: CheckResult, { state }: Survey): CheckResult {
+  const voters = state.members.filter(({ isLearner }) => !isLearner);
+  const refused = voters.filter(({ probe }) => isCertificateRefused(probe));
+  if (refused.length === 0) return noQuorum;
+  const doubt = `The TLS handshake fails with ${refused.map(nameOf).join(", ")}`;
+  if (refused.length < quorumOf(voters.length)) {
+    return {
+      ...noQuorum,
+      message: `${noQuorum.message} ${doubt}. Such a member may be running, so do not count it as lost.`,
+    };
+  }
+  const message = `${doubt}. They are a majority of the voters, and may be serving other clients. No other member has a leader.`;
+  return { ...noQuorum, message, steps: [{ text: checkTls, commands: [] }] };
 }
 
 function errorOf(finding: Finding): string | undefined {

@@ -52,7 +52,8 @@ export class Recovery {
     this.#io.out(planText(plan, survey, warnings));
     if (running.length > 0) {
       const reason = `a TLS server still runs at the peer URL of ${running.map(labelOf).join(", ")}`;
-      throw new ExitError(ExitCode.error, `${reason}, so nothing was changed; stop it, or repair the network`);
+      const advice = "check the certificates and the network, and stop only a member that you mean to give up";
+      throw new ExitError(ExitCode.error, `${reason}, so nothing was changed; ${advice}`);
     }
     if (!applies) return this.#io.out(applyAdvice(plan, survey));
     if (lost === undefined) throw badArguments("--apply needs --lost, with the names or IDs of the lost members");
