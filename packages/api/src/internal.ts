@@ -32,6 +32,7 @@ export {
   absenceOf,
   heldAtStart,
   isAtLearnerLimit,
+  isCertificateRefused,
   isWaiting,
   peerUrlTaken,
   waitingOnOldLog,

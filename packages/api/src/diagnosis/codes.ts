@@ -50,6 +50,11 @@ export function isWaiting({ probe }: ReportedMember): boolean {
   return waitsToJoin(probe);
 }
 
+/** The words are those of OpenSSL and of Go's TLS, which etcdctl and `etcd console` print for their own failed handshake. */
+export function isCertificateRefused({ error = "" }: Absence): boolean {
+  return /x509: |remote error: tls: |alert (unknown ca|[a-z ]*certificate)/.test(error);
+}
+
 /** Whether the leader adds no member because learners take all places. */
 export function isAtLearnerLimit({ waitingCode, waitingFor = "" }: AutoMembershipView): boolean {
   return waitingCode === undefined ? waitingFor.includes("--max-learners") : waitingCode === "learner-limit";

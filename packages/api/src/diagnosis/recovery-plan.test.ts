@@ -139,6 +139,17 @@ test.each([
   expect(commands.join().includes("--force-new-cluster")).toBe(!isPrinted);
 });
 
+test.each([
+  "x509: certificate signed by unknown authority",
+  "error:0A000418:SSL routines:ssl3_read_bytes:tlsv1 alert unknown ca",
+])("the diagnosis prints no recovery while the handshake with a silent voter fails: %s", (error) => {
+  const report = reportOf(up("1"), up("2"));
+  const members = report.members.map((one) => (one.id === "3" ? { ...one, probe: { kind: "failed", error } } : one));
+  const stepsIn = (state) => JSON.stringify(remedyFor(findingsIn(state)[0], { state, words: diagnosisWords }));
+  expect(stepsIn(report)).toContain("recover --lost=m3,m4,m5");
+  expect(stepsIn({ ...report, members })).toMatch(/^(?!.*recover --lost).*--cacert.*at least 1 of: m4, m5\./);
+});
+
 test("a survivor that is known to have the route needs no forced start, although its view lacks the release", () => {
   const state = reportOf(earlier("1"));
   const context = { state, words: diagnosisWords, hasRecoveryRoute: () => true };

@@ -6,7 +6,7 @@ import { mayDiverge } from "./histories.js";
 import { lostFlag } from "./recovery-plan.js";
 import { shellWord } from "./shell.js";
 import { checks, etcdctlAt, etcdctlFor, memberUrl, type RemedyContext, type Step, urlsOf, variable } from "./steps.js";
-import { hasAutoMembership, isUp } from "./topology.js";
+import { hasAutoMembership, isUp, refusingVotersOf } from "./topology.js";
 import type { DiagnosisWords } from "./words.js";
 
 /** Its value is the member's commit index. Unlike the status, it can be read without signing in. */
@@ -17,6 +17,12 @@ const snapshot = "replica.db";
 export function quorumSteps(context: RemedyContext, needed: number): readonly Step[] {
   const { state, words } = context;
   const down = state.members.filter((member) => !member.isLearner && !isUp(state, member));
+  const refusing = refusingVotersOf(state);
+  if (refusing.length > 0) {
+    const others = down.filter((member) => !refusing.includes(member) && !isWaiting(member));
+    const restart = { text: words.restoreQuorum(needed, namesOf(others)), commands: checks(context, others) };
+    return [{ text: words.steps.checkHandshake, commands: [] }, ...(others.length >= needed ? [restart] : [])];
+  }
   const isDisputed = state.members.some(({ probe }) => probe.view?.isDisputed === true);
   return [
     { text: restartAdvice(words, down, needed), commands: checks(context, down) },

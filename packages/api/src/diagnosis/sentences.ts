@@ -8,7 +8,7 @@ import { formatId, formatMoment } from "./format.js";
 import type { ProgressFinding } from "./progress.js";
 import { resourceSentence } from "./resources.js";
 import { settingsSentence } from "./settings.js";
-import { lastLeaderOf, nameOfId } from "./topology.js";
+import { lastLeaderOf, nameOfId, refusingVotersOf } from "./topology.js";
 import type { DiagnosisWords } from "./words.js";
 
 export function sentence(finding: Finding, state: ClusterState, words: DiagnosisWords): string {
@@ -25,7 +25,7 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
       return (finding.setting === "join-token" ? words.foundOtherToken : words.foundOtherName)(name, others);
     }
     case "noQuorum":
-      return `${words.foundNoQuorum(finding.up, finding.voters, quorumOf(finding.voters))} ${lastLeader(state, words)}`;
+      return noQuorum(finding, state, words);
     case "noLeader":
       return `${words.foundNoLeader} ${lastLeader(state, words)}`;
     case "isolated":
@@ -126,6 +126,13 @@ function twoClusters(
   if (sign === "other-cluster") return words.foundOtherCluster(name, formatId(rival.clusterId));
   if (sign === "held") return words.foundCopyHeld(nameOfId(state, rival.memberId));
   return sign === "duplicate" ? words.foundDuplicate(name) : words.foundSplit(name, nameOfId(state, rival.memberId));
+}
+
+function noQuorum({ up, voters }: Finding & { kind: "noQuorum" }, state: ClusterState, words: DiagnosisWords): string {
+  const refusing = refusingVotersOf(state).map(nameOf);
+  const doubt = refusing.length === 0 ? [] : [words.foundRefusing(refusing.join(", "))];
+  if (refusing.length >= quorumOf(voters)) return [...doubt, words.foundRefusingMajority].join(" ");
+  return [words.foundNoQuorum(up, voters, quorumOf(voters)), lastLeader(state, words), ...doubt].join(" ");
 }
 
 function lastLeader(state: ClusterState, words: DiagnosisWords): string {

@@ -1,6 +1,7 @@
 /** Conclusions from the members' views: who is up, who leads, and whose log goes furthest. */
 
 import { type ClusterReport, nameOf, type ReportedMember, viewsIn } from "./cluster-state.js";
+import { isCertificateRefused } from "./codes.js";
 import { formatId } from "./format.js";
 
 /** The members that have a working connection to this one. */
@@ -11,6 +12,11 @@ export function witnessesOf({ members }: ClusterReport, { id }: ReportedMember):
 /** It responds, or another member is connected to it. */
 export function isUp(report: ClusterReport, member: ReportedMember): boolean {
   return member.probe.kind === "responded" || witnessesOf(report, member).length > 0;
+}
+
+/** The voters that count as down because the TLS handshake with them fails. They may be serving other clients. */
+export function refusingVotersOf(report: ClusterReport): readonly ReportedMember[] {
+  return report.members.filter((one) => !one.isLearner && !isUp(report, one) && isCertificateRefused(one.probe));
 }
 
 /**

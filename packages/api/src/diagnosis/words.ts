@@ -26,6 +26,10 @@ export const diagnosisWords = {
     `${member} has another cluster name than ${others}. It serves clients, but a member that has lost its data may be unable to rejoin.`,
   foundNoQuorum: (up: number, voters: number, quorum: number): string =>
     `${up} of ${voters} voting members ${up === 1 ? "is" : "are"} reachable, and a quorum needs ${quorum}. Writes and linearizable reads fail.`,
+  foundRefusing: (members: string): string =>
+    `The TLS handshake fails with ${members}. Such a member may be running, so do not count it as lost.`,
+  foundRefusingMajority:
+    "They are a majority of the voters, and may be serving other clients. No other member has a leader.",
   foundNoLeader:
     "Enough members are running, but none is the leader, so writes fail. An election normally takes a few seconds.",
   lastLeaderWas: (member: string, term: number): string => `The last leader was ${member}, in term ${term}.`,
@@ -205,6 +209,8 @@ export const diagnosisWords = {
     disarmAfterRecovery:
       "The new cluster keeps the alarms of the old one, also those of removed members, and refuses writes until they are disarmed. Once it serves and the alarm's cause is removed, disarm them. For NOSPACE, run doctor again to see how to free space.",
     replaceByHand: `Or replace it by hand: stop it and run this command. While that waits, start the member with an empty data directory and the settings that it prints, in place of the --join flags. ${moveLog}`,
+    checkHandshake:
+      "Check --cacert, --cert and --key, the names in --endpoints, and whether a certificate has expired (docs/incidents/connections.md). If the member is lost for good and another server has its address, see docs/incidents/quorum.md.",
     checkPeers:
       "If it lasts, check the connections in the table of members, and each member's log for slow disks. To see every member's state:",
     makeRoom:

@@ -139,6 +139,14 @@ export const healthWords = {
     (member, others) =>
       `${member} 的集群名称与 ${others} 不同。它仍可为客户端提供服务，但丢失数据的成员可能无法重新加入。`,
   ),
+  foundRefusing: both(
+    english.foundRefusing,
+    (members) => `与 ${members} 的 TLS 握手失败。这样的成员可能仍在运行，请勿将其视为已丢失。`,
+  ),
+  foundRefusingMajority: both(
+    english.foundRefusingMajority,
+    "它们构成投票成员的多数派，可能仍在为其他客户端提供服务。其余成员都没有 leader。",
+  ),
   foundNoQuorum: both(
     english.foundNoQuorum,
     (up, voters, quorum) =>
@@ -438,6 +446,8 @@ export const healthWords = {
     disarmAfterRecovery:
       "新集群会保留旧集群的警报（包括已移除成员的警报），解除之前拒绝写入。待其开始服务且警报的原因消除后，请解除警报。如果是 NOSPACE，请再次运行 doctor 查看如何释放空间。",
     replaceByHand: `或者手动替换：停止该成员并执行以下命令，在命令等待期间以空数据目录启动该成员，并用命令输出的设置代替 --join 相关参数。${moveLog}`,
+    checkHandshake:
+      "请检查 --cacert、--cert 和 --key、--endpoints 中的名称，以及证书是否过期（docs/incidents/connections.md）。如果该成员已永久丢失且其地址已被其他服务器占用，请参阅 docs/incidents/quorum.md。",
     checkPeers: "如果持续如此，请检查成员表中的连接情况，并查看各成员日志中是否有磁盘过慢的记录。查看各成员状态：",
     makeRoom:
       "删除不需要的键，或在所有投票成员和副本上调大 --quota-backend-bytes（若成员日志中有 “memory quota exceeded”，则调大内存上限）。如果删除了键，请重新检查，因为下一步的修订版本必须包含该删除。",

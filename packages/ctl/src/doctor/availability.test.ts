@@ -54,7 +54,9 @@ test("doctor advises no restart or recovery of a majority that is silent because
     return [message, ...steps.map(({ text }) => text)].join("\n");
   };
   expect(quorumWith(refused, refused)).toMatch(/^The TLS handshake fails with m2, m3.*\n.*--cert.*$/);
-  expect(quorumWith(refused, dead)).toMatch(/fails with m2\. .*not count it as lost\.\nRestart or reconnect/);
+  expect(quorumWith(refused, dead)).toMatch(
+    /fails with m2\. .*not count it as lost\.\n.*--cert.*\nRestart .* 1 of: m3\..*$/,
+  );
   expect(quorumWith(dead, dead)).toMatch(/in term 2\.\nRestart or reconnect at least 1 of: m2, m3/);
 });
 

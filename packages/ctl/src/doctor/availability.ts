@@ -10,19 +10,18 @@ import {
   formerLearners,
   hasRemedy,
   isAtLearnerLimit,
+  isCertificateRefused,
   isSevere,
   isUp,
   leaderOf,
   nameOf,
   nameOfId,
-  quorumOf,
   type RemedyContext,
   remedyFor,
   type Step,
   sentence,
   viewsIn,
 } from "@etcd-ts/api/internal";
-import { isCertificateRefused } from "./endpoint-probe.js";
 import { askMembers, checkTls, closedConnectionsCause, closedConnectionsSteps, noMember } from "./no-member.js";
 import { type CheckResult, result } from "./result.js";
 import { checkAllDamaged } from "./salvage.js";
@@ -82,13 +81,12 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
     if (finding.kind === "waiting") {
       return result("members", "warning", `${nameOf(finding.member)} does not take part: ${error}.`, ...steps);
     }
-    const found = result(
+    return result(
       checkNames[finding.kind] ?? "members",
       isCritical(finding, survey) ? "critical" : "warning",
       sentence(finding, state, words).trim() + (error ? ` The error was: ${error}.` : ""),
       ...steps,
     );
-    return finding.kind === "noQuorum" ? withRefusedVoters(found, survey) : found;
   });
   const leader = leaderOf(state);
   const leadership = leader === undefined ? [] : [result("quorum", "ok", `${nameOfId(state, leader)} is the leader.`)];
@@ -99,22 +97,6 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
     ...checkEndpoints(survey),
     ...checkSize(context),
   ];
-}
-
-/** Voters that are silent only because of a certificate may be serving, so a majority of them gets no restart or recovery. */
-function withRefusedVoters(noQuorum: CheckResult, { state }: Survey): CheckResult {
-  const voters = state.members.filter(({ isLearner }) => !isLearner);
-  const refused = voters.filter(({ probe }) => isCertificateRefused(probe));
-  if (refused.length === 0) return noQuorum;
-  const doubt = `The TLS handshake fails with ${refused.map(nameOf).join(", ")}`;
-  if (refused.length < quorumOf(voters.length)) {
-    return {
-      ...noQuorum,
-      message: `${noQuorum.message} ${doubt}. Such a member may be running, so do not count it as lost.`,
-    };
-  }
-  const message = `${doubt}. They are a majority of the voters, and may be serving other clients. No other member has a leader.`;
-  return { ...noQuorum, message, steps: [{ text: checkTls, commands: [] }] };
 }
 
 function errorOf(finding: Finding): string | undefined {

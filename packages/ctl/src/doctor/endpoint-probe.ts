@@ -91,11 +91,6 @@ export function mayNeedTls({ error = "" }: EndpointProbe): boolean {
   return error === badRequest || /socket hang up|ECONNRESET|Parse Error/.test(error);
 }
 
-/** The words are those of OpenSSL and of Go's TLS, which etcdctl prints for its own failed handshake. */
-export function isCertificateRefused({ error = "" }: Pick<EndpointProbe, "error">): boolean {
-  return /x509: |remote error: tls: |alert (unknown ca|[a-z ]*certificate)/.test(error);
-}
-
 /** Never rejects. */
 export async function probeEndpoint(endpoint: string, connected: Connected): Promise<EndpointProbe> {
   let { http, code } = await tryHttp(endpoint, connected);

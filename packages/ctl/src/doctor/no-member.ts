@@ -1,7 +1,7 @@
 /** What to check when no member gives its state. Silence does not show that data is lost, so no step here discards any. */
 
-import { nameOf, type Step, waitsToJoin } from "@etcd-ts/api/internal";
-import { type EndpointProbe, hasTimedOut, isCertificateRefused, mayNeedTls } from "./endpoint-probe.js";
+import { isCertificateRefused, nameOf, type Step, waitsToJoin } from "@etcd-ts/api/internal";
+import { type EndpointProbe, hasTimedOut, mayNeedTls } from "./endpoint-probe.js";
 import { type CheckResult, result } from "./result.js";
 import type { Survey } from "./survey.js";
 
