@@ -139,7 +139,7 @@ spec:
               app: "etcd"
       containers:
         - name: etcd
-          image: "etcd-ts:1.5.1-dev"
+          image: "etcd-ts:2.0.0-dev"
           imagePullPolicy: IfNotPresent
           command: [etcd]
           env:

@@ -62,7 +62,7 @@ export class GrpcChannel implements CallOpener {
       {
         scheme: options.tls === undefined ? "http" : "https",
         authority: options.authority ?? defaultAuthority(options.target),
-        userAgent: options.userAgent ?? "grpc-etcd-ts/1.5.1-dev",
+        userAgent: options.userAgent ?? "grpc-etcd-ts/2.0.0-dev",
         limits: { ...clientLimits, prefaceTimeoutMs: connectTimeoutMs, ...options.limits },
         pool: nodeChunkPool,
         timers: this.#timers.wheel,
