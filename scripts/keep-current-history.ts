@@ -9,8 +9,7 @@
 import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type BackupOptions, findRestorePoint, Repository, takeBackup } from "@etcd-ts/backup";
-import { setCurrentHistory } from "@etcd-ts/backup/internal";
+import { type BackupOptions, findRestorePoint, Repository, setCurrentHistory, takeBackup } from "@etcd-ts/backup";
 import { stateOf } from "../harness/backups/state.js";
 import { Subject } from "../harness/backups/subject.js";
 import { packData } from "../harness/data-files/kept-data.js";

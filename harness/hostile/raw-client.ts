@@ -1,7 +1,7 @@
 /** A client that sends what it likes, and reads or not. */
 
 import { connect, type Socket } from "node:net";
-import { encodeHeaderBlock } from "@etcd-ts/grpc/internal";
+import { encodeHeaderBlock } from "@etcd-ts/grpc";
 import { Connection } from "../generator/connection.js";
 import { Flag, FrameType, preface } from "../generator/frames.js";
 import type { Victim } from "./attack.js";

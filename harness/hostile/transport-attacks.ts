@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import { connect as connectOverTls } from "node:tls";
 import { gzipSync } from "node:zlib";
 import { kv, maintenance, watch } from "@etcd-ts/api";
-import { encodeHeaderBlock } from "@etcd-ts/grpc/internal";
+import { encodeHeaderBlock } from "@etcd-ts/grpc";
 import { Flag, FrameType, SettingsId } from "../generator/frames.js";
 import { type Attack, sleep, sleepUntil, type Victim } from "./attack.js";
 import { callHeaders, callMessage, dial, frame, greeting, send, settings } from "./raw-client.js";

@@ -3,7 +3,7 @@
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import { createServer, type Server } from "node:net";
-import { addressBytes } from "@etcd-ts/grpc/internal";
+import { addressBytes } from "@etcd-ts/grpc";
 import { freePort } from "../ports.js";
 
 export interface MockName {

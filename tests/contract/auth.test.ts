@@ -21,7 +21,7 @@ import {
   space,
   watch,
 } from "@etcd-ts/api";
-import { retries } from "@etcd-ts/api/internal/services";
+import { retries } from "@etcd-ts/api/services";
 import { EtcdClient } from "@etcd-ts/client";
 import { GrpcChannel } from "@etcd-ts/grpc";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

@@ -3,7 +3,7 @@
 import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { build } from "@etcd-ts/api/internal/build";
+import { build } from "@etcd-ts/api/build";
 import { EtcdClient } from "@etcd-ts/client";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Member } from "../../harness/member.js";

@@ -3,7 +3,7 @@
 import { execFile } from "node:child_process";
 import { stat } from "node:fs/promises";
 import { promisify } from "node:util";
-import { parseHosts, parseResolvConf, Resolver } from "@etcd-ts/grpc/internal";
+import { parseHosts, parseResolvConf, Resolver } from "@etcd-ts/grpc";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { MockDns } from "../../harness/network/mock-dns.js";
 import { freePort } from "../../harness/ports.js";
@@ -44,7 +44,7 @@ test("a lookup that hangs does not keep the process alive", async () => {
   dns.names.set("dead.test", { fault: "drop" });
   dns.names.set("healthy.test", { addresses: ["10.0.0.1"] });
   const program = `
-    import { Resolver, inForeground, parseHosts, parseResolvConf } from "@etcd-ts/grpc/internal";
+    import { Resolver, inForeground, parseHosts, parseResolvConf } from "@etcd-ts/grpc";
     const settings = { ...parseResolvConf(""), servers: [{ host: "127.0.0.1", port: ${dns.port} }], timeoutMs: 600_000 };
     const resolver = new Resolver({ settings: () => settings, hosts: () => parseHosts(""), systemUse: () => "never" });
     resolver.addresses("dead.test");
@@ -131,7 +131,7 @@ test.each(["linux", "win32", "darwin"])(
     dns.promises.lookup = async () => [{ address: "10.0.0.2" }];
     syncBuiltinESMExports();
     Object.defineProperty(process, "platform", { value: "${platform}" });
-    const { systemResolver, TrustStore, parseCertificate } = await import("@etcd-ts/grpc/internal");
+    const { systemResolver, TrustStore, parseCertificate } = await import("@etcd-ts/grpc");
     const { rootCertificates } = await import("node:tls");
     const hasNodeRoots = new TrustStore(undefined).includes(parseCertificate(rootCertificates[0]));
     console.log(JSON.stringify([await systemResolver.addresses("a.test"), hasNodeRoots, touched.size > 0]));`;

@@ -11,7 +11,7 @@ import { connect } from "node:net";
 import { basename, dirname, join } from "node:path";
 import { pipeline } from "node:stream";
 import { createServer } from "node:tls";
-import { build } from "@etcd-ts/api/internal/build";
+import { build } from "@etcd-ts/api/build";
 import { MockS3, s3Environment } from "../../harness/backups/mock-s3.js";
 import { Authority } from "../../harness/certificates/authority.js";
 import type { Checks } from "../../harness/checks/checks.js";

@@ -12,7 +12,7 @@ import { once } from "node:events";
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { build, formatBuild } from "@etcd-ts/api/internal/build";
+import { build, formatBuild } from "@etcd-ts/api/build";
 import { parse } from "yaml";
 import { Checks, report } from "../../harness/checks/checks.js";
 import { until } from "../../harness/cluster/cluster.js";

@@ -2,7 +2,7 @@
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { build } from "@etcd-ts/api/internal/build";
+import { build } from "@etcd-ts/api/build";
 import { expect, onTestFinished, test } from "vitest";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";

@@ -1,23 +1,21 @@
 /** HTTP/2 and gRPC, both ends of a connection, each with its HPACK. */
 
 import {
-  clientLimits,
-  type HttpHandler,
-  type MethodHandler,
-  type PeerInfo,
-  type ServiceTable,
-  serverLimits,
-} from "@etcd-ts/grpc";
-import {
   ChunkPool,
   ClientConnection,
+  clientLimits,
   encodeHeaderBlock,
   grpcServices,
   HpackDecoder,
+  type HttpHandler,
+  type MethodHandler,
   nodeGunzip,
+  type PeerInfo,
   ServerConnection,
+  type ServiceTable,
+  serverLimits,
   TimerWheel,
-} from "@etcd-ts/grpc/internal";
+} from "@etcd-ts/grpc";
 import { Flag, FrameType, preface } from "../../generator/frames.js";
 import type { SeededRandom } from "../random-messages.js";
 import { type FuzzTarget, inChunks, latin1 } from "../target.js";

@@ -15,7 +15,7 @@ import {
   parseHosts,
   parseResolvConf,
   recordType,
-} from "@etcd-ts/grpc/internal";
+} from "@etcd-ts/grpc";
 import { certificateLayouts, refusedLayouts } from "../../certificates/certificate-layouts.js";
 import { der, derTag } from "../../certificates/der.js";
 import type { SeededRandom } from "../random-messages.js";

@@ -8,7 +8,12 @@ export type { BackupFile, FileContent, FileOrigin } from "./backup-file.js";
 export { type Chain, chainsIn, type Gap, type History, historiesIn, lastRevision } from "./catalogue.js";
 export { ContinuousBackup } from "./continuous/continuous-backup.js";
 export type { ContinuousListener, ContinuousOptions } from "./continuous/options.js";
-export { BackupError } from "./error.js";
+export { bufferDefault } from "./continuous/options.js";
+export { lastLifeOf } from "./current/last-life.js";
+export { type Presence, presenceAfter } from "./current/presence.js";
+export { setCurrentHistory } from "./current/write-record.js";
+export { BackupError, OtherHistoryError } from "./error.js";
+export { isolateDirectory } from "./files.js";
 export { type FoundingBackup, type FoundingChoice, findFoundingBackup } from "./founding.js";
 export {
   type HistoryReport,
@@ -17,7 +22,8 @@ export {
   type RestorableRange,
   verifyBackups,
 } from "./inspect.js";
-export { MissingObjectError, type ObjectStore, type StoredObject } from "./object-store.js";
+export { candidatesText } from "./moment-at-time.js";
+export { directoryAt, MissingObjectError, type ObjectStore, type StoredObject, storeDigestOf } from "./object-store.js";
 export {
   applyPrefixRestore,
   type KeyAction,
@@ -34,7 +40,10 @@ export {
   findRestorePoint,
   type RestoreChoice,
   type RestorePoint,
+  refusalToChoose,
 } from "./restoring.js";
+export { bumpForRestore } from "./revision-bump.js";
+export { removeAllScratch } from "./scratch.js";
 export type { BackupSource } from "./source-member.js";
 export { type BackupOptions, type BackupReport, CopyError, type TakenBackup, takeBackup } from "./take-backup.js";
-export type { NewHistoryPolicy } from "./writer.js";
+export type { NewHistoryPolicy, Provenance } from "./writer.js";

@@ -1,6 +1,6 @@
 /** Members of a cluster as DNS names them for clients. Source: etcd client/pkg/srv/srv.go GetClient. */
 
-import { inForeground, systemResolver } from "@etcd-ts/grpc/internal";
+import { inForeground, systemResolver } from "@etcd-ts/grpc";
 import { textOf } from "./exit.js";
 
 export interface DiscoveredEndpoint {

@@ -5,14 +5,19 @@
 
 export { type Command, flag, type Invocation, type Io, intFlag, stringFlag, type Terminal } from "./command.js";
 export { makeCompletionCommand } from "./completion-scripts.js";
+export { daysAsHours } from "./days.js";
 export { type DiscoveredEndpoint, discoverEndpoints, endpointUrl } from "./discovery.js";
 export { badArguments, ExitCode, ExitError, fileErrorText, textOf } from "./exit.js";
+export { exitOnSignalsAsFirstProcess, signalListenerCount } from "./first-process.js";
 export type { FlagSpec, FlagValues } from "./flags.js";
 export { FlagError, type ParsedFlags, parseFlags } from "./flags.js";
 export { formatDuration, hexEscaped, hexId, humanBytes, parseInt64, parseUint64, quote, unquote } from "./go-text.js";
 export { flagLines, helpFlag, usageText } from "./help.js";
 export { nodeIo } from "./node-io.js";
+export { escapeControls, printable, shortened } from "./printable.js";
 export { helpCommand, type Program, runProgram } from "./program.js";
 export { ProgressBar } from "./progress-bar.js";
+export { hidden, isSecretFlag, secretsIn, shownArgument, shownUrl, withoutSecrets } from "./secrets.js";
+export { type HttpResponse, type MemberRequest, shortRequest } from "./short-request.js";
 export { table } from "./table.js";
-export { parseTime } from "./time.js";
+export { absoluteTime, parsePastTime, parseTime } from "./time.js";

@@ -1,6 +1,6 @@
 /** Runs a tool: finds the command, reads its flags, runs it, and says how it ended. */
 
-import { inForeground } from "@etcd-ts/grpc/internal";
+import { inForeground } from "@etcd-ts/grpc";
 import { type Command, type CommandPath, type Invocation, type Io, lastOf, pathText } from "./command.js";
 import { complete, completeCommand, completeWithoutDescriptions } from "./completion.js";
 import { ExitCode, ExitError, textOf } from "./exit.js";

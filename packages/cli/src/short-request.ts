@@ -1,7 +1,7 @@
 /** Short HTTP requests to a member, limited in time and size. `etcdctl` and `etcd console` bring their own connections. */
 
 import type { ClientRequest, IncomingHttpHeaders, IncomingMessage, RequestOptions } from "node:http";
-import { wasChainRefused } from "@etcd-ts/grpc/internal";
+import { wasChainRefused } from "@etcd-ts/grpc";
 
 export type MemberRequest = (
   url: URL,

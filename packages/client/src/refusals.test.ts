@@ -1,7 +1,7 @@
 /** What the client repeats after a refusal that has had no effect, and how long it waits before that. */
 
 import { auth, errorSpecs, etcdError, kv, lease, watch } from "@etcd-ts/api";
-import { retries } from "@etcd-ts/api/internal/services";
+import { retries } from "@etcd-ts/api/services";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { EtcdClient } from "./client.js";
 import { Etcd } from "./etcd/etcd.js";

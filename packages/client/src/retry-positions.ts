@@ -5,7 +5,7 @@
  */
 
 import { EtcdError, kv, zeroByte } from "@etcd-ts/api";
-import { retries } from "@etcd-ts/api/internal/services";
+import { retries } from "@etcd-ts/api/services";
 import { GrpcError, type MetadataEntries, StatusCode, type UnaryRequest, unary } from "@etcd-ts/grpc";
 import { Code } from "./errors.js";
 import type { ClientClock, Connection } from "./transport.js";

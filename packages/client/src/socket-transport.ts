@@ -3,8 +3,7 @@
  * after a growing pause, for as long as the client lives.
  */
 
-import { GrpcChannel } from "@etcd-ts/grpc";
-import { clientTlsSource, type DialTls, isRefusalText } from "@etcd-ts/grpc/internal";
+import { clientTlsSource, type DialTls, GrpcChannel, isRefusalText } from "@etcd-ts/grpc";
 import { type Endpoint, parseEndpoint, shownEndpoint } from "./endpoint.js";
 import { abortReason, closedError, deadlineError, UnreachableError } from "./errors.js";
 import type { CancelSignal, ClientClock, Connection, Timer, Transport } from "./transport.js";

@@ -1,6 +1,6 @@
 /** Whether a client is connected, for programs that show or log it. */
 
-import { queueMicrotask } from "@etcd-ts/grpc/internal";
+import { queueMicrotask } from "@etcd-ts/grpc";
 
 /**
  * - `idle`: no connection has been made or has failed yet; the first call makes one.

@@ -5,7 +5,7 @@
 
 import { performance } from "node:perf_hooks";
 import type { MessageWriter, MetadataEntries, Status } from "@etcd-ts/grpc";
-import { setInterval, setLongTimeout, timerDelayMaxMs } from "@etcd-ts/grpc/internal";
+import { setInterval, setLongTimeout, timerDelayMaxMs } from "@etcd-ts/grpc";
 
 /** The part of an `AbortSignal` that is used. */
 export interface CancelSignal {

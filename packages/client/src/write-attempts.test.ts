@@ -1,5 +1,5 @@
 import { etcdError, kv } from "@etcd-ts/api";
-import { retries } from "@etcd-ts/api/internal/services";
+import { retries } from "@etcd-ts/api/services";
 import type { Status } from "@etcd-ts/grpc";
 import { describe, expect, it } from "vitest";
 import { EtcdClient } from "./client.js";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { constants, createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { auth, etcdError, kv, lease, messageBytes } from "@etcd-ts/api";
-import { retries } from "@etcd-ts/api/internal/services";
+import { retries } from "@etcd-ts/api/services";
 import { expect, onTestFinished, test } from "vitest";
 import { EtcdClient } from "./client.js";
 import { Etcd3 } from "./compat/etcd3/index.js";

@@ -1,6 +1,6 @@
 /** Who uses the page. It also drives the polling of the cluster's health, which depends on that. */
 
-import { isCurrent } from "@etcd-ts/api/internal";
+import { isCurrent } from "@etcd-ts/api";
 import { allRights, type Rights, rightsOf } from "./access/rights.js";
 import { Cell } from "./basics/cell.js";
 import { pause } from "./basics/pause.js";

@@ -1,6 +1,6 @@
 /** Cleaning up before a signal ends the program. */
 
-import { signalListenerCount } from "@etcd-ts/cli/internal";
+import { signalListenerCount } from "@etcd-ts/cli";
 
 const signals = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM"] as const;
 

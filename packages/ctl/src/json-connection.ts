@@ -4,8 +4,7 @@ import { type IncomingMessage, request } from "node:http";
 import { type AnyMethod, errorSpecs, JsonReader, methodsByPath, toJson } from "@etcd-ts/api";
 import { textOf } from "@etcd-ts/cli";
 import type { CallReceiver, Connection, ConnectionCall, ConnectionCallOptions } from "@etcd-ts/client";
-import { type Status, StatusCode } from "@etcd-ts/grpc";
-import { type DialTls, dial, setLongTimeout } from "@etcd-ts/grpc/internal";
+import { type DialTls, dial, type Status, StatusCode, setLongTimeout } from "@etcd-ts/grpc";
 
 export interface JsonTarget {
   readonly target: { readonly host: string; readonly port: number } | { readonly path: string };

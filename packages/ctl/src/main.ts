@@ -1,7 +1,6 @@
 /** Entry of `bin/etcdctl`. */
 
-import { nodeIo } from "@etcd-ts/cli";
-import { exitOnSignalsAsFirstProcess } from "@etcd-ts/cli/internal";
+import { exitOnSignalsAsFirstProcess, nodeIo } from "@etcd-ts/cli";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
 import { run } from "./program.js";
 

@@ -2,9 +2,9 @@
 
 import { request as requestHttp } from "node:http";
 import { request as requestHttps } from "node:https";
-import { type HttpResponse, type MemberRequest, shortRequest } from "@etcd-ts/cli/internal";
+import { type HttpResponse, type MemberRequest, shortRequest } from "@etcd-ts/cli";
 import type { TlsOptions } from "@etcd-ts/client";
-import { clientTlsSource, httpDialer, inForeground } from "@etcd-ts/grpc/internal";
+import { clientTlsSource, httpDialer, inForeground } from "@etcd-ts/grpc";
 
 export type { HttpResponse };
 

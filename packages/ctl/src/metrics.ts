@@ -1,7 +1,7 @@
 /** A member's memory, from its `/metrics`. */
 
 import type { TlsOptions } from "@etcd-ts/client";
-import { ZonedUrl } from "@etcd-ts/grpc/internal";
+import { ZonedUrl } from "@etcd-ts/grpc";
 import { getText } from "./member-http.js";
 
 const metric = "process_resident_memory_bytes";

@@ -7,7 +7,7 @@
 
 import type { Io } from "@etcd-ts/cli";
 import { type EtcdClient, isEtcdError } from "@etcd-ts/client";
-import { isRefusalText } from "@etcd-ts/grpc/internal";
+import { isRefusalText } from "@etcd-ts/grpc";
 import { logLine } from "./log-line.js";
 
 /** Writes a line of etcd's client log to standard error when a call failed because no server could be reached: true. */

@@ -1,3 +1,4 @@
+export type { BufferOwner } from "./call.js";
 export {
   type CallObserver,
   type MessageWriter,
@@ -17,6 +18,12 @@ export {
   slowClient,
   tooLargeToSend,
 } from "./call.js";
+export { ByteBudget } from "./core/byte-budget.js";
+export { ClientConnection } from "./core/client-connection.js";
+export { grpcServices } from "./core/grpc-request.js";
+export { HpackDecoder } from "./core/hpack-decoder.js";
+export { encodeHeaderBlock } from "./core/hpack-encoder.js";
+export { IdTable } from "./core/id-table.js";
 export {
   type ConnectionLimits,
   clientLimits,
@@ -24,6 +31,11 @@ export {
   type LimitName,
   serverLimits,
 } from "./core/limits.js";
+export { ChunkPool } from "./core/output.js";
+export { ServerConnection, type ServerConnectionConfig } from "./core/server-connection.js";
+export { shares, TimeBudget } from "./core/time-budget.js";
+export { TimerWheel } from "./core/timer-wheel.js";
+export { UploadBudget, type Uploader } from "./core/upload-budget.js";
 export {
   type AnswerBudget,
   AnswerGate,
@@ -53,10 +65,40 @@ export {
 } from "./response-gate.js";
 export { BoundPort, type BoundPortOptions, type PortPlace } from "./sockets/bound-port.js";
 export { type ChannelOptions, type ChannelState, GrpcChannel } from "./sockets/channel.js";
+export { clientContexts, wasChainRefused, wasChainRefusedByAlert } from "./sockets/client-chain.js";
+export { type ClientTlsSettings, clientTlsSource } from "./sockets/client-tls.js";
 export type { PlacesObserver } from "./sockets/connection-places.js";
+export { type DialTls, dial, httpDialer } from "./sockets/dial.js";
+export { decodeResponse, encodeQuery, recordType } from "./sockets/dns/message.js";
+export { Resolver, systemResolver } from "./sockets/dns/resolver.js";
+export { parseHosts, parseResolvConf } from "./sockets/dns/system-files.js";
 export { flushResponses, flushResponsesAfter } from "./sockets/flush-batch.js";
+export { addressBytes, canonicalAddress, joinHostPort } from "./sockets/ip-address.js";
 export { enableKeepAlive } from "./sockets/keep-alive.js";
+export { bindHost, isUnspecified, listen } from "./sockets/listen.js";
+export {
+  inForeground,
+  type LongTimer,
+  setLongInterval,
+  setLongTimeout,
+  timerDelayMaxMs,
+} from "./sockets/long-timer.js";
+export { loopBudget } from "./sockets/loop-budget.js";
+export { nodeGunzip } from "./sockets/node-gunzip.js";
 export { serializePipelined } from "./sockets/pipelined-requests.js";
+export { clearTimeout, queueMicrotask, setImmediate, setInterval, setTimeout } from "./sockets/real-timers.js";
+export { isRefusal, isRefusalText } from "./sockets/refusal.js";
+export type { AdminRoute } from "./sockets/server.js";
 export { GrpcServer, type GrpcServerOptions, type ListenTarget, type PortService } from "./sockets/server.js";
+export { nodeChunkPool } from "./sockets/socket-driver.js";
 export { TlsAcceptor, type TlsAcceptorOptions, type TlsGuard, type TlsSource } from "./sockets/tls-acceptor.js";
+export type { TlsAlert } from "./sockets/tls-alert.js";
+export { type Certificate, parseCertificate, parseCertificates } from "./sockets/x509/certificate.js";
+export { chainError } from "./sockets/x509/chain.js";
+export { derElements, derValue } from "./sockets/x509/der.js";
+export { commonNameOf, hostnameError } from "./sockets/x509/names.js";
+export { revokedSerial } from "./sockets/x509/revocation.js";
+export { presentedChain, TrustStore } from "./sockets/x509/trust.js";
+export { type TlsContents, validitiesOf } from "./sockets/x509/validity.js";
+export { ZonedUrl } from "./sockets/zoned-url.js";
 export { GrpcError, type UnaryRequest, type UnaryResponse, unary } from "./unary.js";

@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { type DiscoveredEndpoint, discoverEndpoints, endpointUrl } from "@etcd-ts/cli";
-import { dial } from "@etcd-ts/grpc/internal";
+import { dial } from "@etcd-ts/grpc";
 import type { Logger } from "@etcd-ts/server/internal";
 
 const validationTimeoutMs = 5_000;

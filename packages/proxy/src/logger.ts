@@ -1,6 +1,6 @@
 /** The log of a proxy. */
 
-import { secretsIn } from "@etcd-ts/cli/internal";
+import { secretsIn } from "@etcd-ts/cli";
 import { createNodeLogger, type Logger } from "@etcd-ts/server/internal";
 
 export function proxyLogger(level: "debug" | "info"): Logger {

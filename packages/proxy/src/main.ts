@@ -4,8 +4,14 @@
  * Source: etcd server/etcdmain/main.go.
  */
 
-import { type Command, type Invocation, nodeIo, runProgram } from "@etcd-ts/cli";
-import { exitOnSignalsAsFirstProcess, withoutSecrets } from "@etcd-ts/cli/internal";
+import {
+  type Command,
+  exitOnSignalsAsFirstProcess,
+  type Invocation,
+  nodeIo,
+  runProgram,
+  withoutSecrets,
+} from "@etcd-ts/cli";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
 import { endBySignal, killIfLogBlocksExit, printText } from "@etcd-ts/server/internal";
 import { consoleCommand } from "./console/command.js";

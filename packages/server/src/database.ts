@@ -4,8 +4,7 @@
  * `RowStore` (storage/backend/row-store.ts), and the map of blocks below it is `BlockMap` (storage/blocks/block-map.ts).
  */
 
-import type { BucketName } from "@etcd-ts/store";
-import type { RowReader } from "@etcd-ts/store/internal";
+import type { BucketName, RowReader } from "@etcd-ts/store";
 
 /**
  * The tables, by number: etcd's buckets, in byte order of their names, and one for rows whose key is too long for the

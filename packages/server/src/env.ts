@@ -3,7 +3,7 @@
  * implements them over virtual time. Nothing outside `platform/` and `main.ts` may reach the world another way.
  */
 
-import type { TimeBudget } from "@etcd-ts/grpc/internal";
+import type { TimeBudget } from "@etcd-ts/grpc";
 import type { Database, DatabaseOptions } from "./database.js";
 import type { JwtKey, JwtOptions } from "./jwt-key.js";
 

@@ -1,7 +1,7 @@
 /** Parts of the server for the repository's own tools and tests. Not promised to users. */
 
 export { ImageFormatError, ImageReader, layOutImage, type Row, writeImage } from "@etcd-ts/bbolt";
-export { isTombstoneKey, readMain, readSub } from "@etcd-ts/store/internal/rows";
+export { isTombstoneKey, readMain, readSub } from "@etcd-ts/store/rows";
 export { JwtTokens } from "./auth/jwt-tokens.js";
 export { SimpleTokens } from "./auth/simple-tokens.js";
 export type { MemberLimits } from "./bootstrap/bootstrap.js";

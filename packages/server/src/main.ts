@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { getPriority, hostname } from "node:os";
 import { isatty } from "node:tty";
-import { build, formatBuild } from "@etcd-ts/api/internal/build";
+import { build, formatBuild } from "@etcd-ts/api/build";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
 import { versionText } from "./config/help.js";
 import { configFilePath, loadConfig } from "./config/load-config.js";

@@ -1,1 +1,1 @@
-export { readUint64, writeUint64 } from "@etcd-ts/store/internal/rows";
+export { readUint64, writeUint64 } from "@etcd-ts/store/rows";

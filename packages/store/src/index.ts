@@ -29,6 +29,7 @@ export { type AppliedEntry, type ApplyOptions, StateMachine, type StateMachineOp
 export { type AssignedTokens, AuthTable } from "./auth/auth-table.js";
 export { type Backend, type BucketName, bucketNames, type RecordVisitor, type RowVisitor } from "./backend.js";
 export { Budget, compareKeys, runToEnd, sortTask, type Task } from "./budget.js";
+export { Fetches, type RowReader } from "./fetches.js";
 export { decodeLeaseRow, encodeLeaseRow, leaseRowKey } from "./lease/lease-record.js";
 export type {
   GrantResult,
@@ -85,8 +86,12 @@ export {
 } from "./membership/strict-reconfig.js";
 export { type MemberUrl, parseUrl, parseUrls, type UrlResult, type UrlsResult } from "./membership/urls.js";
 export { MemoryBackend, type MemoryBackendOptions } from "./memory-backend.js";
+export { ChangeLog, type Changes } from "./mvcc/change-log.js";
+export { CheckpointLoader, compactedRevisionOf } from "./mvcc/checkpoint-loader.js";
 export type { Completion } from "./mvcc/compactor.js";
+export type { DetachedHash, HeldState } from "./mvcc/detached-hash.js";
 export { type Crc32c, type KeyValueHash, KeyValueHasher } from "./mvcc/hash.js";
+export { KeyIndex } from "./mvcc/key-index.js";
 export { Mvcc, type MvccOptions, type PublishedListener } from "./mvcc/mvcc.js";
 export { OperationCounts } from "./mvcc/operation-counts.js";
 export type { PrefixUsage } from "./mvcc/prefix-usage.js";
@@ -98,6 +103,8 @@ export type { SlicedRead } from "./mvcc/sliced-read.js";
 export type { DeleteResult, LeaseAttachments, WriteTxn } from "./mvcc/write-txn.js";
 export { RecordRows } from "./record-rows.js";
 export { type Pieces, Splices, sizePieces, writePieces } from "./records/pieces.js";
+export { decodeRecord, encodeTombstone, type StoredRecord } from "./records/record.js";
+export { RecordHead } from "./records/record-head.js";
 export {
   encodeDeleteRangeResponse,
   encodeHeaderResponse,
@@ -112,6 +119,7 @@ export {
   sizeRangeResponse,
   sizeTxnResponse,
 } from "./responses/kv-responses.js";
+export { SlabAllocator } from "./slab.js";
 export { SortedRows } from "./sorted-rows.js";
 export {
   checkDeleteRange,
@@ -122,7 +130,7 @@ export {
   checkTxn,
 } from "./txn/check-request.js";
 export { answerBytesMax, isReadOnlyTxn, isSerializableTxn, type TxnPorts, txnTask } from "./txn/execute-txn.js";
-export { type CheckedTxn, smallTxnBytesMax, startTxnCheck } from "./txn/large-txn.js";
+export { beginsWithWrite, type CheckedTxn, decodeTxnStart, smallTxnBytesMax, startTxnCheck } from "./txn/large-txn.js";
 export type { OpResult, PutResult, Refused, TxnResult } from "./txn/outcome.js";
 export { startReadTxn } from "./txn/read-txn.js";
 export { type StatePart, statePartOf } from "./unversioned-state.js";

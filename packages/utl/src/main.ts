@@ -4,9 +4,10 @@
  * Source: etcd etcdutl/etcdutl (command names, flags, texts, exit codes).
  */
 
-import { build, formatBuild } from "@etcd-ts/api/internal/build";
+import { build, formatBuild } from "@etcd-ts/api/build";
 import {
   type Command,
+  exitOnSignalsAsFirstProcess,
   helpCommand,
   type Invocation,
   makeCompletionCommand,
@@ -15,7 +16,6 @@ import {
   runProgram,
   stringFlag,
 } from "@etcd-ts/cli";
-import { exitOnSignalsAsFirstProcess } from "@etcd-ts/cli/internal";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
 import { createNodeEnv, damagePorts, flushLogs, serverVersion } from "@etcd-ts/server/internal";
 import { convertCommand } from "./convert.js";

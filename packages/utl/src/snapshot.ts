@@ -7,10 +7,10 @@ import {
   humanBytes,
   type Invocation,
   ProgressBar,
+  parsePastTime,
   stringFlag,
   textOf,
 } from "@etcd-ts/cli";
-import { parsePastTime } from "@etcd-ts/cli/internal";
 import {
   checkStoppedMember,
   convertToGo,

@@ -1,4 +1,4 @@
-import { damageAdvice } from "@etcd-ts/api/internal";
+import { damageAdvice } from "@etcd-ts/api";
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import {
   badArguments,

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createServer, type TLSSocket } from "node:tls";
 import { connect } from "@etcd-ts/client";
-import { clientTlsSource, type DialTls, dial, presentedChain } from "@etcd-ts/grpc/internal";
+import { clientTlsSource, type DialTls, dial, presentedChain } from "@etcd-ts/grpc";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import {
   certificateLayouts,

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import {
   applyPrefixRestore,
+  bumpForRestore,
   ContinuousBackup,
   chainsIn,
   findRestorePoint,
@@ -14,7 +15,6 @@ import {
   Repository,
   takeBackup,
 } from "@etcd-ts/backup";
-import { bumpForRestore } from "@etcd-ts/backup/internal";
 import { type EtcdClient, EtcdError } from "@etcd-ts/client";
 import { type EmbeddedEtcd, startEtcd } from "@etcd-ts/server";
 import { generateIdentity, identityToRecipient } from "age-encryption";

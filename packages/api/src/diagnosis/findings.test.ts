@@ -14,7 +14,7 @@ import {
   resourceUse,
   sentence,
   waitingToJoin,
-} from "../internal.js";
+} from "../index.js";
 
 const listed = (id: string) => ({
   id,

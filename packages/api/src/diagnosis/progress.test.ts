@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { diagnosisWords, findingsIn, ProgressLog, pairsIn, remedyFor, sentence } from "../internal.js";
+import { diagnosisWords, findingsIn, ProgressLog, pairsIn, remedyFor, sentence } from "../index.js";
 
 const ids = ["1", "2", "3"];
 const quick = { large: "quick", largeSeconds: 0.01 };

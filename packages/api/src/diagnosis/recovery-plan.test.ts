@@ -1,13 +1,5 @@
 import { expect, test } from "vitest";
-import {
-  diagnosisWords,
-  findingsIn,
-  isNamedBy,
-  lostFlag,
-  planRecovery,
-  remedyFor,
-  waitingToJoin,
-} from "../internal.js";
+import { diagnosisWords, findingsIn, isNamedBy, lostFlag, planRecovery, remedyFor, waitingToJoin } from "../index.js";
 
 const all = ["1", "2", "3", "4", "5", "26", "27"];
 const down = (id, probe = {}) => ({

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { diagnosisWords, findingsIn, peerUrlTaken, remedyFor } from "../internal.js";
+import { diagnosisWords, findingsIn, peerUrlTaken, remedyFor } from "../index.js";
 import { quorumSteps } from "./recovery.js";
 
 const all = ["1", "2", "3", "4"];

@@ -1,7 +1,7 @@
 /** The listeners of a view. One that throws or rejects affects neither the view nor the others. */
 
 import { inspect } from "node:util";
-import { queueMicrotask } from "@etcd-ts/grpc/internal";
+import { queueMicrotask } from "@etcd-ts/grpc";
 import { check, is, oneOf } from "../options.js";
 import type { Change } from "./entries.js";
 

@@ -1,6 +1,6 @@
 /** Keys and values as the page holds them, and as people type them. */
 
-import { type ByteText, encodeText } from "@etcd-ts/ctl/internal/transfer";
+import { type ByteText, encodeText } from "@etcd-ts/ctl/transfer";
 
 export {
   after,
@@ -12,7 +12,7 @@ export {
   prefixEnd,
   showKey,
   toBytes,
-} from "@etcd-ts/ctl/internal/transfer";
+} from "@etcd-ts/ctl/transfer";
 
 /** The reverse of `showKey`. */
 export function parseKey(text: string): ByteText {

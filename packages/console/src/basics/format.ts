@@ -2,7 +2,7 @@
 
 import type { Language } from "../words.js";
 
-export { formatId, formatMoment } from "@etcd-ts/api/internal";
+export { formatId, formatMoment } from "@etcd-ts/api";
 export { formatBytes } from "./format-bytes.js";
 
 const byLanguage: Readonly<Record<Language, Intl.NumberFormat>> = {

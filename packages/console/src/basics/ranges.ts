@@ -1,6 +1,6 @@
 /** Sets of keys as ranges, as etcd's permissions are given. */
 
-import type { KeyRange } from "@etcd-ts/ctl/internal/transfer";
+import type { KeyRange } from "@etcd-ts/ctl/transfer";
 import { after, type ByteText, prefixEnd } from "./bytes.js";
 
 export type { KeyRange };

@@ -1,6 +1,6 @@
 /** What members with `--join` have changed by themselves, and what they wait for. */
 
-import { type ClusterState, leaderOf, nameOfId, viewsIn } from "@etcd-ts/api/internal";
+import { type ClusterState, leaderOf, nameOfId, viewsIn } from "@etcd-ts/api";
 import type { JSX } from "preact";
 import { useCell } from "../basics/cell.js";
 import { formatTime } from "../basics/format.js";

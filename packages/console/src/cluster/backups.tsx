@@ -1,6 +1,6 @@
 /** The backups that members take by themselves, and how current they are. */
 
-import { type BackupView, type ClusterState, leaderOf, nameOf, type ReportedMember } from "@etcd-ts/api/internal";
+import { type BackupView, type ClusterState, leaderOf, nameOf, type ReportedMember } from "@etcd-ts/api";
 import type { JSX } from "preact";
 import { useCell } from "../basics/cell.js";
 import { formatBytes, formatNumber, formatSeconds } from "../basics/format.js";

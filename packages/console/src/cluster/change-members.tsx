@@ -1,7 +1,7 @@
 /** Who belongs to the cluster, and who leads it. */
 
-import type { ClusterState } from "@etcd-ts/api/internal";
-import { shellWord } from "@etcd-ts/api/internal";
+import type { ClusterState } from "@etcd-ts/api";
+import { shellWord } from "@etcd-ts/api";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useConsole, useWords } from "../context.js";

@@ -1,6 +1,6 @@
 /** The cluster's state in one line, then each problem with the steps that fix it. */
 
-import type { ClusterState } from "@etcd-ts/api/internal";
+import type { ClusterState } from "@etcd-ts/api";
 import {
   type Finding,
   hasRemedy,
@@ -11,7 +11,7 @@ import {
   type Step,
   sentence,
   watchedIn,
-} from "@etcd-ts/api/internal";
+} from "@etcd-ts/api";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useCell } from "../basics/cell.js";

@@ -8,7 +8,7 @@ import {
   findingsIn,
   type LastHour,
   viewsIn,
-} from "@etcd-ts/api/internal";
+} from "@etcd-ts/api";
 import { Cell } from "../basics/cell.js";
 import type { Api } from "../gateway/api.js";
 import { Code, GatewayError, isCode } from "../gateway/gateway.js";

@@ -1,4 +1,4 @@
-import type { ClusterState, LastHour } from "@etcd-ts/api/internal";
+import type { ClusterState, LastHour } from "@etcd-ts/api";
 import type { JSX } from "preact";
 import { useCell } from "../basics/cell.js";
 import { formatBytes, formatMoment, formatNumber } from "../basics/format.js";

@@ -1,6 +1,6 @@
 /** Maintenance tasks for users with the root role. Each says what it does before it runs. */
 
-import type { Alarm } from "@etcd-ts/api/internal";
+import type { Alarm } from "@etcd-ts/api";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useCell } from "../basics/cell.js";

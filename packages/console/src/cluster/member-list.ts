@@ -1,10 +1,10 @@
 /** The members of the cluster, as each of them knows it. */
 
-import type { ClusterMember } from "@etcd-ts/api/internal";
+import type { ClusterMember } from "@etcd-ts/api";
 import type { Api, WithHeader } from "../gateway/api.js";
 import type { RequestOptions } from "../gateway/gateway.js";
 
-export { type ClusterMember, nameOf } from "@etcd-ts/api/internal";
+export { type ClusterMember, nameOf } from "@etcd-ts/api";
 
 interface WireMembers extends WithHeader {
   readonly members?: readonly {

@@ -1,8 +1,8 @@
 /** Every member as it sees itself: its role, its connections, and how far its log goes. */
 
-import type { ClusterState, ReportedMember } from "@etcd-ts/api/internal";
-import { formatMoment, highestCommit, isUp, leaderOf, uptimeOf } from "@etcd-ts/api/internal";
-import { formatBuild } from "@etcd-ts/api/internal/build";
+import type { ClusterState, ReportedMember } from "@etcd-ts/api";
+import { formatMoment, highestCommit, isUp, leaderOf, uptimeOf } from "@etcd-ts/api";
+import { formatBuild } from "@etcd-ts/api/build";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useCell } from "../basics/cell.js";

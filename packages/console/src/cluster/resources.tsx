@@ -9,7 +9,7 @@ import {
   type Resource,
   resourceTable,
   usesIn,
-} from "@etcd-ts/api/internal";
+} from "@etcd-ts/api";
 import type { JSX } from "preact";
 import { useCell } from "../basics/cell.js";
 import { formatBytes, formatNumber } from "../basics/format.js";

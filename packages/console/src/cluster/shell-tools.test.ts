@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { diagnosisWords, remedyFor } from "@etcd-ts/api/internal";
+import { diagnosisWords, remedyFor } from "@etcd-ts/api";
 import { expect, test } from "vitest";
 import { shellTools } from "./shell-tools.js";
 

@@ -1,6 +1,6 @@
 /** The console cannot see the shell into which its commands are pasted, and etcdctl refuses a flag whose variable is set there. */
 
-import type { RemedyContext } from "@etcd-ts/api/internal";
+import type { RemedyContext } from "@etcd-ts/api";
 
 /** The beginnings of commands that work with and without the variables of etcdctl. */
 export function shellTools({

@@ -1,6 +1,6 @@
 /** Which syntax a value is edited in, and its first syntax error. An error is a warning only: etcd stores any bytes. */
 
-import { withLineFeeds } from "@etcd-ts/ctl/internal/transfer";
+import { withLineFeeds } from "@etcd-ts/ctl/transfer";
 import type { ByteText } from "../basics/bytes.js";
 import { isJson } from "../values/json-text.js";
 import { isYaml } from "../values/value-kind.js";

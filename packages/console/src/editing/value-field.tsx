@@ -1,6 +1,6 @@
 /** The field in which a value is edited: CodeMirror, or a text area if that cannot be loaded. */
 
-import { withLineFeeds } from "@etcd-ts/ctl/internal/transfer";
+import { withLineFeeds } from "@etcd-ts/ctl/transfer";
 import type { JSX, RefObject } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useWords } from "../context.js";

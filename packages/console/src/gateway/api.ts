@@ -3,7 +3,7 @@
  * writes 64-bit numbers as texts and leaves out what is zero.
  */
 
-import type { KeyValue, RangeQuery, RangeResult } from "@etcd-ts/ctl/internal/transfer";
+import type { KeyValue, RangeQuery, RangeResult } from "@etcd-ts/ctl/transfer";
 import type { ByteText } from "../basics/bytes.js";
 import { Cell } from "../basics/cell.js";
 import type { KeyRange } from "../basics/ranges.js";
@@ -17,7 +17,7 @@ export {
   type RangeQuery,
   type RangeResult,
   ttlSecondsMax,
-} from "@etcd-ts/ctl/internal/transfer";
+} from "@etcd-ts/ctl/transfer";
 
 /** Where the cluster was when it last responded. */
 export interface Position {

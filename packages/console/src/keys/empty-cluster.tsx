@@ -1,4 +1,4 @@
-import { shellWord } from "@etcd-ts/api/internal";
+import { shellWord } from "@etcd-ts/api";
 import type { JSX } from "preact";
 import { useCell } from "../basics/cell.js";
 import { shellTools } from "../cluster/shell-tools.js";

@@ -1,6 +1,6 @@
 /** Leases with what hangs on them, and the locks and elections that are held with them. */
 
-import { mapConcurrently } from "@etcd-ts/ctl/internal/transfer";
+import { mapConcurrently } from "@etcd-ts/ctl/transfer";
 import type { ByteText } from "../basics/bytes.js";
 import type { KeyRange } from "../basics/ranges.js";
 import type { Api, WithHeader } from "../gateway/api.js";

@@ -5,7 +5,7 @@
  * Source: etcd client/v3/concurrency/mutex.go, election.go.
  */
 
-import { mapConcurrently } from "@etcd-ts/ctl/internal/transfer";
+import { mapConcurrently } from "@etcd-ts/ctl/transfer";
 import type { ByteText } from "../basics/bytes.js";
 import { formatId } from "../basics/format.js";
 import type { KeyRange } from "../basics/ranges.js";

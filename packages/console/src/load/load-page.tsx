@@ -1,6 +1,6 @@
 /** Who loads the member, and the quota rules that limit them. */
 
-import { nameOf, nameOfId } from "@etcd-ts/api/internal";
+import { nameOf, nameOfId } from "@etcd-ts/api";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useCell } from "../basics/cell.js";

@@ -1,6 +1,6 @@
 /** Adds, changes and deletes quota rules. A rule is an ordinary key, and is written only if it is still as it was shown. */
 
-import { quotaKeyPrefix, quotaNameError, quotaRuleError } from "@etcd-ts/api/internal";
+import { quotaKeyPrefix, quotaNameError, quotaRuleError } from "@etcd-ts/api";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { decodeText, encodeText } from "../basics/bytes.js";

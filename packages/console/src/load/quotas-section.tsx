@@ -1,6 +1,6 @@
 /** The quota rules with their use. */
 
-import { nameOf, type QuotaRule, quotaRulesMax } from "@etcd-ts/api/internal";
+import { nameOf, type QuotaRule, quotaRulesMax } from "@etcd-ts/api";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { encodeText, showKey } from "../basics/bytes.js";

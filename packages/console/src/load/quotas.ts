@@ -1,6 +1,6 @@
 /** Quota rules with their use, and their limits as text. Sizes have etcdctl's units: MB is decimal, and MiB binary. */
 
-import type { QuotaRule } from "@etcd-ts/api/internal";
+import type { QuotaRule } from "@etcd-ts/api";
 import type { Api, WithHeader } from "../gateway/api.js";
 
 export const limitsOf = {

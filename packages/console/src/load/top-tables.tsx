@@ -1,6 +1,6 @@
 /** One measurement: the busiest prefixes, users and addresses, the slowest requests and the lagging watchers. */
 
-import { formatMoment } from "@etcd-ts/api/internal";
+import { formatMoment } from "@etcd-ts/api";
 import type { ComponentChildren, JSX } from "preact";
 import { encodeText, showKey } from "../basics/bytes.js";
 import { useCell } from "../basics/cell.js";

@@ -8,11 +8,11 @@ import {
   problemText,
   type ReadImport,
   readImport as read,
-} from "@etcd-ts/ctl/internal/transfer";
+} from "@etcd-ts/ctl/transfer";
 import type { Both } from "../words/both.js";
 import { problemWords } from "../words/import-problems.js";
 
-export { jsonErrorOffset } from "@etcd-ts/ctl/internal/transfer";
+export { jsonErrorOffset } from "@etcd-ts/ctl/transfer";
 
 export function readImport(
   file: ImportFile,

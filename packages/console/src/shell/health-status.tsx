@@ -1,6 +1,6 @@
 /** The cluster's name, health and alarms in the header, and the warning that the data on the page may be stale. */
 
-import { type ClusterState, clusterName } from "@etcd-ts/api/internal";
+import { type ClusterState, clusterName } from "@etcd-ts/api";
 import type { JSX } from "preact";
 import { useCell } from "../basics/cell.js";
 import { formatId } from "../basics/format.js";

@@ -1,4 +1,4 @@
-import { isCurrent } from "@etcd-ts/api/internal";
+import { isCurrent } from "@etcd-ts/api";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useCell } from "../basics/cell.js";

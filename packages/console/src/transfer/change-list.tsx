@@ -1,6 +1,6 @@
 /** The keys that an import or a restore would change. Each opens to show its difference. */
 
-import type { EntryLease } from "@etcd-ts/ctl/internal/transfer";
+import type { EntryLease } from "@etcd-ts/ctl/transfer";
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { type ByteText, decodeText, showKey } from "../basics/bytes.js";

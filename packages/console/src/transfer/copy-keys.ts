@@ -3,7 +3,7 @@
  * is overwritten that the user has not seen. A key's new name is written in the transaction that deletes the old one.
  */
 
-import { exceedsLimit, inBatches, keysIn } from "@etcd-ts/ctl/internal/transfer";
+import { exceedsLimit, inBatches, keysIn } from "@etcd-ts/ctl/transfer";
 import type { ByteText } from "../basics/bytes.js";
 import { type Api, type KeyValue, keyRange, prefixRange, type Unwritten } from "../gateway/api.js";
 import { isOutcomeUnknown } from "../gateway/write-error.js";

@@ -1,4 +1,4 @@
-import { exportKeys } from "@etcd-ts/ctl/internal/transfer";
+import { exportKeys } from "@etcd-ts/ctl/transfer";
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { readableIn } from "../access/rights.js";

@@ -12,7 +12,7 @@ import {
   planImport,
   type ReadImport,
   writeImport,
-} from "@etcd-ts/ctl/internal/transfer";
+} from "@etcd-ts/ctl/transfer";
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { asFolder, type ByteText, parseKey, showKey } from "../basics/bytes.js";

@@ -1,6 +1,6 @@
 /** The preview of an import: what would be created and changed, and what happens to keys whose lease is missing. */
 
-import { entriesToWrite, type MissingLeasePolicy, type Planned, type ReadImport } from "@etcd-ts/ctl/internal/transfer";
+import { entriesToWrite, type MissingLeasePolicy, type Planned, type ReadImport } from "@etcd-ts/ctl/transfer";
 import type { JSX } from "preact";
 import { useCell } from "../basics/cell.js";
 import { formatNumber } from "../basics/format.js";

@@ -3,7 +3,7 @@
  * are left alone: they belong to running clients, and restoring them could hand a lock to a second holder.
  */
 
-import { batches, keysIn } from "@etcd-ts/ctl/internal/transfer";
+import { batches, keysIn } from "@etcd-ts/ctl/transfer";
 import type { ByteText } from "../basics/bytes.js";
 import type { KeyRange } from "../basics/ranges.js";
 import type { Api, KeyValue } from "../gateway/api.js";

@@ -3,9 +3,9 @@
  * `JSON.parse` does not grant.
  */
 
-import { jsonTokens } from "@etcd-ts/ctl/internal/transfer";
+import { jsonTokens } from "@etcd-ts/ctl/transfer";
 
-export { compactJson } from "@etcd-ts/ctl/internal/transfer";
+export { compactJson } from "@etcd-ts/ctl/transfer";
 
 export function isJson(text: string): boolean {
   try {

@@ -1,4 +1,4 @@
-import { withLineFeeds } from "@etcd-ts/ctl/internal/transfer";
+import { withLineFeeds } from "@etcd-ts/ctl/transfer";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { editableText, editedText } from "./text-edit.js";

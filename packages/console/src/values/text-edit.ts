@@ -5,7 +5,7 @@
  * Source: html.spec.whatwg.org/multipage/form-elements.html#the-textarea-element (API value).
  */
 
-import { withLineFeeds } from "@etcd-ts/ctl/internal/transfer";
+import { withLineFeeds } from "@etcd-ts/ctl/transfer";
 import { type ByteText, decodeText } from "../basics/bytes.js";
 import { diffLines } from "./text-diff.js";
 import { hasControls } from "./value-kind.js";

@@ -1,6 +1,6 @@
 /** The texts about the cluster's health, and about what to do in an outage. */
 
-import { diagnosisWords as english } from "@etcd-ts/api/internal";
+import { diagnosisWords as english } from "@etcd-ts/api";
 import { both } from "./both.js";
 
 const moveLog = "如果它有 --wal-dir，请在启动前将其一并移走。";

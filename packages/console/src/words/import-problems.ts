@@ -1,6 +1,6 @@
 /** Why a file cannot be imported. These texts are loaded on demand, with the readers. */
 
-import { type ImportWords, importWords } from "@etcd-ts/ctl/internal/transfer";
+import { type ImportWords, importWords } from "@etcd-ts/ctl/transfer";
 import type { Both } from "./both.js";
 
 const acceptedFormats =

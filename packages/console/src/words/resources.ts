@@ -1,6 +1,6 @@
 /** The texts about the members' resources, and about settings that differ. */
 
-import { resourceWords as english, type ResourceFigures } from "@etcd-ts/api/internal";
+import { resourceWords as english, type ResourceFigures } from "@etcd-ts/api";
 import { formatBytes } from "../basics/format-bytes.js";
 import { both } from "./both.js";
 

@@ -1,6 +1,6 @@
 /** The texts of import, export and restoring a folder. */
 
-import { importCaveats } from "@etcd-ts/ctl/internal/transfer";
+import { importCaveats } from "@etcd-ts/ctl/transfer";
 import { both } from "./both.js";
 
 export const transferWords = {

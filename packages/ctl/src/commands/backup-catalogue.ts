@@ -43,7 +43,7 @@ export const backupSetCurrentCommand: Command = {
     if (directory === undefined || history === undefined || args.length > 2) {
       throw badArguments('backup set-current expects <directory> <history>; "etcdctl backup list" shows the histories');
     }
-    const { setCurrentHistory } = await import("@etcd-ts/backup/internal");
+    const { setCurrentHistory } = await import("@etcd-ts/backup");
     const before = await withRepository(directory, { identityFile: "" }, (backups) =>
       setCurrentHistory(backups, history),
     ).catch((error) => {
@@ -76,7 +76,7 @@ async function report({ args, flags, io }: Context, name: "list" | "verify"): Pr
   if (format === undefined) throw badArguments(`backup ${name} writes ${[...formats.keys()].join(", ")}`);
   const { listBackups, verifyBackups } = await import("@etcd-ts/backup");
   const inspect = name === "list" ? listBackups : verifyBackups;
-  const { refusalToChoose } = await import("@etcd-ts/backup/internal");
+  const { refusalToChoose } = await import("@etcd-ts/backup");
   const identityFile = flags.string("identity-file");
   const { histories, refusal } = await withRepository(directory, { identityFile }, async (backups) => ({
     histories: await inspect(backups, { history: flags.string("history") || undefined }),

@@ -23,7 +23,7 @@ export async function follow(
   io: Context["io"],
 ): Promise<void> {
   const { ContinuousBackup } = await import("@etcd-ts/backup");
-  const { OtherHistoryError } = await import("@etcd-ts/backup/internal");
+  const { OtherHistoryError } = await import("@etcd-ts/backup");
   const { signal } = options;
   const ending = new AbortController();
   signal.addEventListener("abort", () => ending.abort());

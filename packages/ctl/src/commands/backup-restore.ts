@@ -1,8 +1,7 @@
 /** `etcdctl backup restore`: the keys under a prefix, from a directory of backups back into the running cluster. */
 
 import type { FoundRestorePoint, KeyAction, PrefixPlan } from "@etcd-ts/backup";
-import { badArguments, ExitCode, ExitError, flag, intFlag, quote, stringFlag } from "@etcd-ts/cli";
-import { parsePastTime } from "@etcd-ts/cli/internal";
+import { badArguments, ExitCode, ExitError, flag, intFlag, parsePastTime, quote, stringFlag } from "@etcd-ts/cli";
 import { argumentBytes } from "../arguments.js";
 import type { Command, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
@@ -52,7 +51,7 @@ async function restorePrefix({ args, flags, connect, io }: Context): Promise<voi
   const time = flags.has("time") ? parsePastTime(flags.string("time"), Date.now()) : undefined;
   const { client, endpoints, timed } = await connect();
   const { applyPrefixRestore, findRestorePoint, planPrefixRestore } = await import("@etcd-ts/backup");
-  const { candidatesText } = await import("@etcd-ts/backup/internal");
+  const { candidatesText } = await import("@etcd-ts/backup");
   try {
     const history = flags.string("history") || undefined;
     await withRepository(directory, { identityFile: flags.string("identity-file") }, async (backups) => {

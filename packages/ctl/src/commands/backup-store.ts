@@ -12,7 +12,7 @@ export async function withRepository<Result>(
   use: (repository: Repository) => Promise<Result>,
 ): Promise<Result> {
   const { Repository } = await import("@etcd-ts/backup");
-  const { removeAllScratch } = await import("@etcd-ts/backup/internal");
+  const { removeAllScratch } = await import("@etcd-ts/backup");
   const release = beforeFatalSignal(removeAllScratch);
   return Repository.use(location, { ...keys, identityFile: keys.identityFile || undefined }, use).finally(release);
 }

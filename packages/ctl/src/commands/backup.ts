@@ -1,7 +1,7 @@
 /** `etcdctl backup`: into a directory, a full backup or the changes since the last one. */
 
 import { basename } from "node:path";
-import { shellWord } from "@etcd-ts/api/internal";
+import { shellWord } from "@etcd-ts/api";
 import type { Backups, TakenBackup } from "@etcd-ts/backup";
 import { badArguments, ExitCode, ExitError, flag, humanBytes, ProgressBar, stringFlag } from "@etcd-ts/cli";
 import type { Command, Context } from "../context.js";

@@ -11,7 +11,7 @@ import { limits } from "@etcd-ts/api";
 import type { Member, MemberListResponse } from "@etcd-ts/api/etcdserverpb";
 import { badArguments, ExitCode, ExitError, hexId, stringFlag } from "@etcd-ts/cli";
 import { type EtcdClient, isEtcdError, type Reason } from "@etcd-ts/client";
-import { ZonedUrl } from "@etcd-ts/grpc/internal";
+import { ZonedUrl } from "@etcd-ts/grpc";
 import { memberId } from "../arguments.js";
 import type { Command, Connected, Context } from "../context.js";
 import { httpUrlOf } from "../doctor/endpoint-probe.js";

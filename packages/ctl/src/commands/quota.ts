@@ -2,8 +2,17 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { quotaNameError, quotaRuleError } from "@etcd-ts/api";
-import { badArguments, ExitCode, ExitError, type FlagValues, flag, humanBytes, stringFlag, table } from "@etcd-ts/cli";
-import { printable } from "@etcd-ts/cli/internal";
+import {
+  badArguments,
+  ExitCode,
+  ExitError,
+  type FlagValues,
+  flag,
+  humanBytes,
+  printable,
+  stringFlag,
+  table,
+} from "@etcd-ts/cli";
 import { type EtcdClient, isEtcdError, type Quota, type QuotaRule } from "@etcd-ts/client";
 import type { Command, Context } from "../context.js";
 import { messageOf } from "../error-text.js";

@@ -1,7 +1,7 @@
 /** What `endpoint status` adds for a replica. etcd's status says only that it is a learner. */
 
+import { formatMoment } from "@etcd-ts/api";
 import type { StatusResponse } from "@etcd-ts/api/etcdserverpb";
-import { formatMoment } from "@etcd-ts/api/internal";
 import type { Connected } from "../context.js";
 
 export interface ReplicaStatus {

@@ -6,8 +6,7 @@
 
 import { keyPrefix, latin1FromBytes, nextKey, zeroByte } from "@etcd-ts/api";
 import { type KeyValue, sizeKeyValue } from "@etcd-ts/api/mvccpb";
-import { badArguments, ExitCode, ExitError, hexEscaped, humanBytes, intFlag, table } from "@etcd-ts/cli";
-import { printable } from "@etcd-ts/cli/internal";
+import { badArguments, ExitCode, ExitError, hexEscaped, humanBytes, intFlag, printable, table } from "@etcd-ts/cli";
 import { type EtcdClient, isCompactedError, isEtcdError } from "@etcd-ts/client";
 import type { Command } from "../context.js";
 import { groups } from "./groups.js";

@@ -2,8 +2,7 @@
 
 import { load } from "@etcd-ts/api";
 import type { TopResponse, Traffic } from "@etcd-ts/api/loadpb";
-import { badArguments, ExitCode, ExitError, humanBytes, intFlag, table } from "@etcd-ts/cli";
-import { printable } from "@etcd-ts/cli/internal";
+import { badArguments, ExitCode, ExitError, humanBytes, intFlag, printable, table } from "@etcd-ts/cli";
 import type { Command } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { jsonLine } from "../printer.js";

@@ -1,4 +1,4 @@
-import { build, formatBuild } from "@etcd-ts/api/internal/build";
+import { build, formatBuild } from "@etcd-ts/api/build";
 import type { Command } from "../context.js";
 import { groups } from "./groups.js";
 

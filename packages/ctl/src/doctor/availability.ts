@@ -21,7 +21,7 @@ import {
   type Step,
   sentence,
   viewsIn,
-} from "@etcd-ts/api/internal";
+} from "@etcd-ts/api";
 import { askMembers, checkTls, closedConnectionsCause, closedConnectionsSteps, noMember } from "./no-member.js";
 import { type CheckResult, result } from "./result.js";
 import { checkAllDamaged } from "./salvage.js";

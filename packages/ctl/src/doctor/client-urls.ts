@@ -1,6 +1,6 @@
 /** Where the members' advertised client URLs lead from here. One that does not respond is no fault, since it may be behind NAT. */
 
-import { formatId, nameOf, type ReportedMember } from "@etcd-ts/api/internal";
+import { formatId, nameOf, type ReportedMember } from "@etcd-ts/api";
 import type { Connected } from "../context.js";
 import { httpUrlOf, probeEndpoint } from "./endpoint-probe.js";
 import { type CheckResult, result } from "./result.js";

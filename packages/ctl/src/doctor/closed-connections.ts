@@ -1,7 +1,7 @@
 /** Tells a port that closes every new connection from one that waits for TLS. A request fails alike on both. */
 
 import { once } from "node:events";
-import { dial, inForeground } from "@etcd-ts/grpc/internal";
+import { dial, inForeground } from "@etcd-ts/grpc";
 
 /** A port that takes the connection waits far longer for the client's first bytes. */
 const silenceMs = 400;

@@ -1,4 +1,4 @@
-import { diagnosisWords, resourcesIn } from "@etcd-ts/api/internal";
+import { diagnosisWords, resourcesIn } from "@etcd-ts/api";
 import { expect, test } from "vitest";
 import { checkMetrics, checkVersions } from "./condition.js";
 import { commandLineIn } from "./endpoint-probe.js";

@@ -10,8 +10,8 @@ import {
   type ReportedMember,
   resourceFindings,
   syncSecondsMax,
-} from "@etcd-ts/api/internal";
-import { formatBuild } from "@etcd-ts/api/internal/build";
+} from "@etcd-ts/api";
+import { formatBuild } from "@etcd-ts/api/build";
 import { formatDuration, humanBytes } from "@etcd-ts/cli";
 import { gauge, quantileBucket } from "./metric-values.js";
 import { checkResources, checkSettings } from "./resources.js";

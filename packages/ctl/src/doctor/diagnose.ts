@@ -1,6 +1,6 @@
 /** Surveys a cluster and runs all checks. It changes nothing. */
 
-import { diagnosisWords, type RemedyContext, shellWord, viewsIn } from "@etcd-ts/api/internal";
+import { diagnosisWords, type RemedyContext, shellWord, viewsIn } from "@etcd-ts/api";
 import type { Connected, Context } from "../context.js";
 import { checkAvailability } from "./availability.js";
 import { readCertificates } from "./certificates.js";

@@ -3,7 +3,6 @@
  * need a token. The address may be a client port, one that serves gRPC only, or a peer port.
  */
 
-import type { StatusResponse } from "@etcd-ts/api/etcdserverpb";
 import {
   type AbsenceCode,
   type Alarm,
@@ -17,10 +16,11 @@ import {
   type MemberView,
   samples,
   viewIn,
-} from "@etcd-ts/api/internal";
+} from "@etcd-ts/api";
+import type { StatusResponse } from "@etcd-ts/api/etcdserverpb";
 import { formatDuration, textOf } from "@etcd-ts/cli";
 import { isEtcdError } from "@etcd-ts/client";
-import { ZonedUrl } from "@etcd-ts/grpc/internal";
+import { ZonedUrl } from "@etcd-ts/grpc";
 import type { Connected } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { getResponse, getText } from "../member-http.js";

@@ -3,8 +3,8 @@
  * turn, and serves the metrics of one.
  */
 
-import { formatId, samples } from "@etcd-ts/api/internal";
-import { ZonedUrl } from "@etcd-ts/grpc/internal";
+import { formatId, samples } from "@etcd-ts/api";
+import { ZonedUrl } from "@etcd-ts/grpc";
 import type { Connected } from "../context.js";
 import { getText } from "../member-http.js";
 import { type EndpointProbe, httpUrlOf, viewOfStatus } from "./endpoint-probe.js";

@@ -1,4 +1,4 @@
-import { diagnosisWords, waitingToJoin } from "@etcd-ts/api/internal";
+import { diagnosisWords, waitingToJoin } from "@etcd-ts/api";
 import { expect, test } from "vitest";
 import { checkAvailability } from "./availability.js";
 import { checkIdentity } from "./identity.js";

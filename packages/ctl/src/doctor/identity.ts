@@ -1,6 +1,6 @@
 /** Signs of two clusters in what doctor has seen itself, and the risk of a second founding. */
 
-import { type ClusterState, diagnosisWords, formatId, formerLearners, nameOfId, viewsIn } from "@etcd-ts/api/internal";
+import { type ClusterState, diagnosisWords, formatId, formerLearners, nameOfId, viewsIn } from "@etcd-ts/api";
 import type { EndpointProbe } from "./endpoint-probe.js";
 import { gauge } from "./metric-values.js";
 import { type CheckResult, result } from "./result.js";

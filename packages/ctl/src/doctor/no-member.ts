@@ -1,6 +1,6 @@
 /** What to check when no member gives its state. Silence does not show that data is lost, so no step here discards any. */
 
-import { isCertificateRefused, nameOf, type Step, waitsToJoin } from "@etcd-ts/api/internal";
+import { isCertificateRefused, nameOf, type Step, waitsToJoin } from "@etcd-ts/api";
 import { type EndpointProbe, hasTimedOut, mayNeedTls } from "./endpoint-probe.js";
 import { type CheckResult, result } from "./result.js";
 import type { Survey } from "./survey.js";

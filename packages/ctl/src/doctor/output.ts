@@ -10,7 +10,7 @@ import {
   nameOfId,
   type ReportedMember,
   uptimeOf,
-} from "@etcd-ts/api/internal";
+} from "@etcd-ts/api";
 import { formatDuration, table } from "@etcd-ts/cli";
 import type { CheckResult, Severity } from "./result.js";
 

@@ -1,6 +1,6 @@
 /** The check of `--leader-priority`. It gives no result while no voter is known to rank above the leader. */
 
-import { etcdctlFor, formatId, leaderOf, nameOf, type RemedyContext, type ReportedMember } from "@etcd-ts/api/internal";
+import { etcdctlFor, formatId, leaderOf, nameOf, type RemedyContext, type ReportedMember } from "@etcd-ts/api";
 import { type CheckResult, result } from "./result.js";
 
 export function checkPreferredLeader(context: RemedyContext): readonly CheckResult[] {

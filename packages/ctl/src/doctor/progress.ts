@@ -9,7 +9,7 @@ import {
   pairsIn,
   type ReportedMember,
   watchedIn,
-} from "@etcd-ts/api/internal";
+} from "@etcd-ts/api";
 import { type CheckResult, result } from "./result.js";
 
 /** `found` has the results so far. A check that has a finding gets no further result. */

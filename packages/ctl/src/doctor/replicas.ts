@@ -1,6 +1,6 @@
 /** The checks of replicas and `--max-learners`. A cluster without replicas whose members agree gets no result. */
 
-import { formatMoment, nameOf, type ReportedMember, replicaLagSecondsMax } from "@etcd-ts/api/internal";
+import { formatMoment, nameOf, type ReportedMember, replicaLagSecondsMax } from "@etcd-ts/api";
 import { humanBytes } from "@etcd-ts/cli";
 import type { Measured } from "./condition.js";
 import { gauge } from "./metric-values.js";

@@ -15,7 +15,7 @@ import {
   sentence,
   settingsFindings,
   usesIn,
-} from "@etcd-ts/api/internal";
+} from "@etcd-ts/api";
 import type { Validity } from "./certificates.js";
 import { type CheckResult, result } from "./result.js";
 

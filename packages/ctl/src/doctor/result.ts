@@ -1,4 +1,4 @@
-import type { Step } from "@etcd-ts/api/internal";
+import type { Step } from "@etcd-ts/api";
 
 /** `unknown`: the check could not be made, which does not count as a problem. */
 export type Severity = "ok" | "unknown" | "warning" | "critical";

@@ -1,4 +1,4 @@
-import { diagnosisWords } from "@etcd-ts/api/internal";
+import { diagnosisWords } from "@etcd-ts/api";
 import { expect, test } from "vitest";
 import { checkAvailability } from "./availability.js";
 

@@ -9,7 +9,7 @@ import {
   salvageWords,
   shellWord,
   viewsIn,
-} from "@etcd-ts/api/internal";
+} from "@etcd-ts/api";
 import { type CheckResult, result } from "./result.js";
 import type { Survey } from "./survey.js";
 

@@ -17,7 +17,7 @@ import {
   viewsIn,
   waitsToJoin,
   withoutFormerLearners,
-} from "@etcd-ts/api/internal";
+} from "@etcd-ts/api";
 import type { Connected } from "../context.js";
 import { type EndpointProbe, membersAtPeerPort, probeEndpoint } from "./endpoint-probe.js";
 import { withRecoverySurvey } from "./grpc-only.js";

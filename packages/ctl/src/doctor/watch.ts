@@ -17,8 +17,8 @@ import {
   progressPath,
   type ReportedMember,
   samples,
-} from "@etcd-ts/api/internal";
-import { ZonedUrl } from "@etcd-ts/grpc/internal";
+} from "@etcd-ts/api";
+import { ZonedUrl } from "@etcd-ts/grpc";
 import type { Connected } from "../context.js";
 import { getResponse, type HttpResponse } from "../member-http.js";
 import { callRoute } from "../recover/route.js";

@@ -1,8 +1,7 @@
 /** How `etcdctl import` shows keys and values: escaped, and each change on one line of limited length. */
 
-import { formatId } from "@etcd-ts/api/internal";
-import { quote } from "@etcd-ts/cli";
-import { shortened } from "@etcd-ts/cli/internal";
+import { formatId } from "@etcd-ts/api";
+import { quote, shortened } from "@etcd-ts/cli";
 import { type ByteText, showKey, toBytes } from "../transfer/bytes.js";
 import type { MissingLeasePolicy, Planned } from "../transfer/import-keys.js";
 

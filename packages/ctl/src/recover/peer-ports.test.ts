@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { createServer as createTcpServer } from "node:net";
-import { absenceHeader } from "@etcd-ts/api/internal";
+import { absenceHeader } from "@etcd-ts/api";
 import { expect, onTestFinished, test } from "vitest";
 import { Recovery } from "./recovery.js";
 

@@ -11,9 +11,9 @@ import {
   type Probe,
   type ReportedMember,
   waitsToJoin,
-} from "@etcd-ts/api/internal";
+} from "@etcd-ts/api";
 import { textOf } from "@etcd-ts/cli";
-import { ZonedUrl } from "@etcd-ts/grpc/internal";
+import { ZonedUrl } from "@etcd-ts/grpc";
 import type { Connected } from "../context.js";
 import { httpUrlOf, unreachableCodes } from "../doctor/endpoint-probe.js";
 import { advertisedUrlsMax } from "../doctor/survey.js";

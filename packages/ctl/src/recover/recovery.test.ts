@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { diagnosisWords, planRecovery } from "@etcd-ts/api/internal";
+import { diagnosisWords, planRecovery } from "@etcd-ts/api";
 import { expect, onTestFinished, test } from "vitest";
 import { checkAvailability } from "../doctor/availability.js";
 import { surveyCluster } from "../doctor/survey.js";

@@ -10,7 +10,7 @@ import {
   type RecoveryRequest,
   type RecoveryResponse,
   type RecoverySurvey,
-} from "@etcd-ts/api/internal";
+} from "@etcd-ts/api";
 import { badArguments, ExitCode, ExitError } from "@etcd-ts/cli";
 import type { Connected, Context } from "../context.js";
 import { callRoute } from "./route.js";

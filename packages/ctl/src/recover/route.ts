@@ -1,8 +1,8 @@
 /** Requests to a member's route for recoveries. */
 
-import { type RecoveryRequest, type RecoveryResponse, recoveryHeader, recoveryPath } from "@etcd-ts/api/internal";
+import { type RecoveryRequest, type RecoveryResponse, recoveryHeader, recoveryPath } from "@etcd-ts/api";
 import { textOf } from "@etcd-ts/cli";
-import { ZonedUrl } from "@etcd-ts/grpc/internal";
+import { ZonedUrl } from "@etcd-ts/grpc";
 import type { Connected } from "../context.js";
 import { httpUrlOf } from "../doctor/endpoint-probe.js";
 import { getResponse } from "../member-http.js";

@@ -9,7 +9,7 @@ import {
   type RecoveryResponse,
   type RecoverySurvey,
   type ReportedMember,
-} from "@etcd-ts/api/internal";
+} from "@etcd-ts/api";
 import { ExitCode, ExitError } from "@etcd-ts/cli";
 import type { Connected } from "../context.js";
 import { type EndpointProbe, httpUrlOf, probeEndpoint, probeHttp } from "../doctor/endpoint-probe.js";

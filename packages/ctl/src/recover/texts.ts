@@ -13,7 +13,7 @@ import {
   type ReportedMember,
   shellWord,
   viewsIn,
-} from "@etcd-ts/api/internal";
+} from "@etcd-ts/api";
 
 export function planText(plan: RecoveryPlan, survey: RecoverySurvey, warnings: readonly string[] = []): string {
   const { source, lost, kept, dropped } = plan;

@@ -1,5 +1,5 @@
 /**
- * `@etcd-ts/ctl/internal/transfer`: import and export, as etcdctl and the console share them. Not promised to users.
+ * `@etcd-ts/ctl/transfer`: import and export, as etcdctl and the console share them. Not promised to users.
  * The files of this directory run in browsers too, so they use nothing of Node and nothing else of etcdctl.
  */
 

@@ -3,7 +3,7 @@
  * written in base64. `read-key-file.ts` reads it.
  */
 
-import { formatId } from "@etcd-ts/api/internal";
+import { formatId } from "@etcd-ts/api";
 import { type ByteText, decodeText } from "./bytes.js";
 
 export interface Entry {

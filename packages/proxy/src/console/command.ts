@@ -4,8 +4,7 @@
  */
 
 import { type Command, ExitCode, ExitError, flag, type Invocation, stringFlag } from "@etcd-ts/cli";
-import { GrpcServer } from "@etcd-ts/grpc";
-import { ZonedUrl } from "@etcd-ts/grpc/internal";
+import { GrpcServer, ZonedUrl } from "@etcd-ts/grpc";
 import type { Logger, MemberHandler } from "@etcd-ts/server/internal";
 import {
   createConsole,

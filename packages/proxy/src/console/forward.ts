@@ -2,7 +2,7 @@
 
 import type { ClientRequest, IncomingMessage } from "node:http";
 import type { HttpHeaders } from "@etcd-ts/grpc";
-import { wasChainRefusedByAlert, ZonedUrl } from "@etcd-ts/grpc/internal";
+import { wasChainRefusedByAlert, ZonedUrl } from "@etcd-ts/grpc";
 import type { MemberExchange, MemberHandler } from "@etcd-ts/server/internal";
 import type { MemberRequest } from "./member-request.js";
 import type { ClusterMonitor } from "./monitor.js";

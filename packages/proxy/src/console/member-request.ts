@@ -2,8 +2,8 @@
 
 import http from "node:http";
 import https from "node:https";
-import { type MemberRequest, shortRequest } from "@etcd-ts/cli/internal";
-import { type ClientTlsSettings, clientTlsSource, httpDialer } from "@etcd-ts/grpc/internal";
+import { type MemberRequest, shortRequest } from "@etcd-ts/cli";
+import { type ClientTlsSettings, clientTlsSource, httpDialer } from "@etcd-ts/grpc";
 import { probeTimeoutMs } from "@etcd-ts/server/internal";
 
 export type { MemberRequest };

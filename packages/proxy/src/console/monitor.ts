@@ -4,8 +4,8 @@
  * requests nor the user's token.
  */
 
-import type { ClusterMember, ClusterReport, MemberView, Probe, ReportedMember } from "@etcd-ts/api/internal";
-import { ZonedUrl } from "@etcd-ts/grpc/internal";
+import type { ClusterMember, ClusterReport, MemberView, Probe, ReportedMember } from "@etcd-ts/api";
+import { ZonedUrl } from "@etcd-ts/grpc";
 import { redacted, shared } from "@etcd-ts/server/internal";
 import { fetchText, type MemberRequest } from "./member-request.js";
 import { type EndpointProbe, probeEndpoint } from "./probe.js";

@@ -10,8 +10,8 @@ import {
   samples,
   viewIn,
   viewsIn,
-} from "@etcd-ts/api/internal";
-import { ZonedUrl } from "@etcd-ts/grpc/internal";
+} from "@etcd-ts/api";
+import { ZonedUrl } from "@etcd-ts/grpc";
 import { fetchText, type MemberRequest } from "./member-request.js";
 
 export interface EndpointProbe {

@@ -9,8 +9,16 @@ import { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { cluster, isEtcdError, watch } from "@etcd-ts/api";
-import { type Command, ExitCode, ExitError, endpointUrl, type FlagValues, type Invocation, textOf } from "@etcd-ts/cli";
-import { shownUrl } from "@etcd-ts/cli/internal";
+import {
+  type Command,
+  ExitCode,
+  ExitError,
+  endpointUrl,
+  type FlagValues,
+  type Invocation,
+  shownUrl,
+  textOf,
+} from "@etcd-ts/cli";
 import {
   EtcdClient,
   Namespace,
@@ -20,8 +28,7 @@ import {
   type Transport,
   toBytes,
 } from "@etcd-ts/client";
-import { GrpcServer, type HttpHandler, type PortService, type ServiceTable } from "@etcd-ts/grpc";
-import { setLongInterval } from "@etcd-ts/grpc/internal";
+import { GrpcServer, type HttpHandler, type PortService, type ServiceTable, setLongInterval } from "@etcd-ts/grpc";
 import type { Logger } from "@etcd-ts/server/internal";
 import {
   nodeDns,

@@ -1,5 +1,5 @@
 import { kv, type Method } from "@etcd-ts/api";
-import { retries } from "@etcd-ts/api/internal/services";
+import { retries } from "@etcd-ts/api/services";
 import { type Connection, EtcdClient, singleConnection, type Transport } from "@etcd-ts/client";
 import { connectInProcess, type MethodHandler, type ServiceTable } from "@etcd-ts/grpc";
 import { nodeClock } from "@etcd-ts/server/internal";

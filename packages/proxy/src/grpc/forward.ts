@@ -4,7 +4,7 @@
  */
 
 import { type AnyMethod, allMethods, errorSpecs, isDecodeError, isEtcdError, kv } from "@etcd-ts/api";
-import { retries } from "@etcd-ts/api/internal/services";
+import { retries } from "@etcd-ts/api/services";
 import type { CallReceiver, Connection, ConnectionCall, Transport } from "@etcd-ts/client";
 import {
   type MetadataEntries,

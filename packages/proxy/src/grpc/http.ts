@@ -9,7 +9,7 @@ import { request as requestSecure } from "node:https";
 import { isEtcdError } from "@etcd-ts/api";
 import type { EtcdClient, TlsOptions } from "@etcd-ts/client";
 import type { HttpHandler } from "@etcd-ts/grpc";
-import { clientTlsSource, httpDialer, wasChainRefused, ZonedUrl } from "@etcd-ts/grpc/internal";
+import { clientTlsSource, httpDialer, wasChainRefused, ZonedUrl } from "@etcd-ts/grpc";
 import type { Logger } from "@etcd-ts/server/internal";
 import {
   compressed,

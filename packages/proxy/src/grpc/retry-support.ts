@@ -4,7 +4,7 @@
  * position goes only over a connection that has given one itself. See docs/internals/retries.md.
  */
 
-import { retries } from "@etcd-ts/api/internal/services";
+import { retries } from "@etcd-ts/api/services";
 import type { Connection } from "@etcd-ts/client";
 import { GrpcError, type Status, StatusCode, type UnaryRequest, unary } from "@etcd-ts/grpc";
 import { forgottenStatus } from "@etcd-ts/server/internal";

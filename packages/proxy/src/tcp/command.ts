@@ -5,7 +5,7 @@
  */
 
 import { type Command, ExitCode, ExitError, flag, type Invocation, stringFlag, textOf } from "@etcd-ts/cli";
-import { systemResolver } from "@etcd-ts/grpc/internal";
+import { systemResolver } from "@etcd-ts/grpc";
 import type { Logger } from "@etcd-ts/server/internal";
 import { notifyReady } from "@etcd-ts/server/internal";
 import { discover, hostAndPort } from "../addresses.js";

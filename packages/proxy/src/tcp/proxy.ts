@@ -4,8 +4,7 @@
  */
 
 import { createServer, type Server, type Socket } from "node:net";
-import { enableKeepAlive } from "@etcd-ts/grpc";
-import { bindHost, dial, isRefusal, type LongTimer, listen, setLongInterval } from "@etcd-ts/grpc/internal";
+import { bindHost, dial, enableKeepAlive, isRefusal, type LongTimer, listen, setLongInterval } from "@etcd-ts/grpc";
 import type { Logger } from "@etcd-ts/server/internal";
 import { createClientLimits } from "../client-limits.js";
 import { type Remote, Remotes, remoteText } from "./remotes.js";

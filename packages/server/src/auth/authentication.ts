@@ -7,7 +7,7 @@
 
 import { auth, messageBytes } from "@etcd-ts/api";
 import { encodeInternalAuthenticateRequest, sizeInternalAuthenticateRequest } from "@etcd-ts/api/etcdserverpb";
-import { shortened } from "@etcd-ts/cli/internal";
+import { shortened } from "@etcd-ts/cli";
 import type { AuthTable, Sender } from "@etcd-ts/store";
 import type { ProposalOutcome } from "../consensus/proposals.js";
 import type { Logger } from "../env.js";

@@ -3,8 +3,7 @@
  * configured size. The design is in docs/internals/automatic-membership.md.
  */
 
-import { assert } from "@etcd-ts/api";
-import { heldAtStart, waitingOnOldLog } from "@etcd-ts/api/internal";
+import { assert, heldAtStart, waitingOnOldLog } from "@etcd-ts/api";
 import { OtherLogError } from "../bootstrap/matching-snapshot-record.js";
 import { refuseMisplacedLog } from "../bootstrap/misplaced-log.js";
 import type { Admission } from "../bootstrap/open-log.js";

@@ -4,7 +4,7 @@
  */
 
 import { assert } from "@etcd-ts/api";
-import { shownUrl } from "@etcd-ts/cli/internal";
+import { shownUrl } from "@etcd-ts/cli";
 import { hexId } from "../peers/identity.js";
 import { replaceFile } from "../storage/backend/directory.js";
 import { founderUrls, higherOrdinalUrls, listsUrl } from "./addresses.js";

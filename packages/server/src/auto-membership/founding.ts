@@ -3,7 +3,7 @@
  * shows that every founder has recorded the same. docs/internals/automatic-membership.md has the safety argument.
  */
 
-import { shownUrl } from "@etcd-ts/cli/internal";
+import { shownUrl } from "@etcd-ts/cli";
 import type { Contact, Founding, WaitingStatus } from "./messages.js";
 
 export type FoundingStep =

@@ -3,7 +3,7 @@
  * That also tells them that this member exists. It judges the member after each response, and after an unsigned report from Raft.
  */
 
-import type { JoinMismatch, Rival } from "@etcd-ts/api/internal";
+import type { JoinMismatch, Rival } from "@etcd-ts/api";
 import type { Message } from "@etcd-ts/raft";
 import { isDemoted, isFromDemotedLeader, isFromLeader } from "../bootstrap/demoted-leader.js";
 import type { Timer } from "../env.js";

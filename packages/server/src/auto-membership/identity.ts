@@ -3,7 +3,7 @@
  * the facts; start-check.ts and identity-watch.ts act on the verdict.
  */
 
-import { shownUrl } from "@etcd-ts/cli/internal";
+import { shownUrl } from "@etcd-ts/cli";
 import { hexId } from "../peers/identity.js";
 import type { OwnIdentity } from "./own-identity.js";
 import { isForcedApart, type Witness } from "./witnesses.js";

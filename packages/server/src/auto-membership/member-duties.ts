@@ -1,6 +1,6 @@
 /** What `--join` does for a running member: it keeps the cluster at its size, and stops the member if it may no longer run. */
 
-import type { AutoMembershipView } from "@etcd-ts/api/internal";
+import type { AutoMembershipView } from "@etcd-ts/api";
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import { founderUrls } from "./addresses.js";
 import { IdentityWatch } from "./identity-watch.js";

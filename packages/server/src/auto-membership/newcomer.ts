@@ -1,7 +1,7 @@
 /** A process without a usable identity: it waits until it founds a cluster or is admitted to one, however long that takes. */
 
-import { waitingToJoin } from "@etcd-ts/api/internal";
-import { shownUrl } from "@etcd-ts/cli/internal";
+import { waitingToJoin } from "@etcd-ts/api";
+import { shownUrl } from "@etcd-ts/cli";
 import { hexId } from "../peers/identity.js";
 import { parseMembers } from "../peers/member-list.js";
 import { founderUrls, higherOrdinalUrls, listsUrl } from "./addresses.js";

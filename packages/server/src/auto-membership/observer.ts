@@ -1,6 +1,6 @@
 /** What a leader has seen of members and applicants during one term. A new leader starts every clock again. */
 
-import { shownUrl } from "@etcd-ts/cli/internal";
+import { shownUrl } from "@etcd-ts/cli";
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import type { Member } from "../member/member.js";
 import { hexId } from "../peers/identity.js";

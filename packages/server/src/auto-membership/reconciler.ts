@@ -3,8 +3,8 @@
  * configuration change, which members of any release can apply.
  */
 
-import type { AutoMembershipView } from "@etcd-ts/api/internal";
-import { shownUrl } from "@etcd-ts/cli/internal";
+import type { AutoMembershipView } from "@etcd-ts/api";
+import { shownUrl } from "@etcd-ts/cli";
 import { addMemberChange, type ConfChange, promoteMemberChange, removeMemberChange } from "@etcd-ts/store";
 import type { Timer } from "../env.js";
 import type { Member } from "../member/member.js";

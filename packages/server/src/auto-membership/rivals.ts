@@ -1,6 +1,6 @@
 /** Reports the processes that do not fit into a member's cluster, to the log and to `doctor`. No report stops a member. */
 
-import type { JoinMismatch, Rival } from "@etcd-ts/api/internal";
+import type { JoinMismatch, Rival } from "@etcd-ts/api";
 import type { Member } from "../member/member.js";
 import { hexId } from "../peers/identity.js";
 import { listsUrl, sharesUrl } from "./addresses.js";

@@ -3,7 +3,7 @@
  * takes over, so that connections made earlier reach the member too.
  */
 
-import { type AbsenceCode, absenceHeader } from "@etcd-ts/api/internal";
+import { type AbsenceCode, absenceHeader } from "@etcd-ts/api";
 import type { Listener, Network, ServedRequest } from "../env.js";
 import { joinPath } from "./exchange.js";
 

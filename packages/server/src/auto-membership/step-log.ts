@@ -1,6 +1,6 @@
 /** Logs and counts the automatic steps of this member, and keeps the latest for the cluster report. */
 
-import type { MembershipStep, MembershipStepKind } from "@etcd-ts/api/internal";
+import type { MembershipStep, MembershipStepKind } from "@etcd-ts/api";
 import type { Env, LogFields } from "../env.js";
 import type { LabelledNumbers } from "../metrics/labelled.js";
 import { hexId } from "../peers/identity.js";

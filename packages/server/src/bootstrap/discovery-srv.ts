@@ -4,7 +4,7 @@
  * Source: etcd client/pkg/srv/srv.go GetCluster, server/embed/config.go GetDNSClusterNames and PeerURLsMapAndToken.
  */
 
-import { joinHostPort } from "@etcd-ts/grpc/internal";
+import { joinHostPort } from "@etcd-ts/grpc";
 import { parseInitialCluster } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";

@@ -5,7 +5,7 @@
  * Source: etcd server/etcdserver/api/v3discovery/discovery.go.
  */
 
-import { shortened, withoutSecrets } from "@etcd-ts/cli/internal";
+import { shortened, withoutSecrets } from "@etcd-ts/cli";
 import { parseInitialCluster } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { Env } from "../env.js";

@@ -7,7 +7,7 @@
  */
 
 import { decodeUtf8 } from "@etcd-ts/api";
-import { shownUrl } from "@etcd-ts/cli/internal";
+import { shownUrl } from "@etcd-ts/cli";
 import type { InitialCluster, Member } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import { difference, isSameText } from "../config/peer-urls.js";

@@ -5,7 +5,7 @@
  */
 
 import { bytesFromLatin1, compareBytes } from "@etcd-ts/api";
-import { readUint64 } from "@etcd-ts/store/internal/rows";
+import { readUint64 } from "@etcd-ts/store/rows";
 import { type DatabaseOptions, tableNames } from "../database.js";
 import { type Disk, DiskError, type Env } from "../env.js";
 import {

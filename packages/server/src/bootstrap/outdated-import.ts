@@ -6,7 +6,7 @@
 
 import { bytesFromLatin1, equalBytes } from "@etcd-ts/api";
 import { ImageFile, ImageFormatError } from "@etcd-ts/bbolt";
-import { readUint64 } from "@etcd-ts/store/internal/rows";
+import { readUint64 } from "@etcd-ts/store/rows";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import { type Disk, DiskError, type Env } from "../env.js";
 import { currentDatabase } from "../storage/backend/directory.js";

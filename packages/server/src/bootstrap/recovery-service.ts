@@ -10,7 +10,7 @@ import {
   type RecoveryResponse,
   type RecoverySurvey,
   viewsIn,
-} from "@etcd-ts/api/internal";
+} from "@etcd-ts/api";
 import { logViewOf } from "../cluster-report/log-view.js";
 import { fullSurvey } from "../cluster-report/survey.js";
 import type { MemberConfig } from "../config/member-config.js";

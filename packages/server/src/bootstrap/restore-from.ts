@@ -6,7 +6,7 @@
  */
 
 import { findFoundingBackup, Repository } from "@etcd-ts/backup";
-import { parsePastTime } from "@etcd-ts/cli/internal";
+import { parsePastTime } from "@etcd-ts/cli";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import { checkedInitialCluster, newCluster } from "../config/initial-cluster.js";
 import type { MemberConfig } from "../config/member-config.js";

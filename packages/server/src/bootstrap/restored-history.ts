@@ -5,7 +5,7 @@
  */
 
 import { emptyBytes, latin1FromBytes } from "@etcd-ts/api";
-import type { Provenance } from "@etcd-ts/backup/internal";
+import type { Provenance } from "@etcd-ts/backup";
 import type { Disk } from "../env.js";
 import { replaceFile } from "../storage/backend/directory.js";
 import { readOptionalFile } from "../storage/optional-file.js";

@@ -1,6 +1,6 @@
 /** Judges a disk by what the member still needs there. */
 
-import { type Amounts, type ResourceUse, resourceUse } from "@etcd-ts/api/internal";
+import { type Amounts, type ResourceUse, resourceUse } from "@etcd-ts/api";
 import { logReserveBytes } from "../consensus/log-space.js";
 import { freeBytesMin } from "../storage/backend/commit-room.js";
 

@@ -3,7 +3,7 @@
  * a link that drops large packets, loses many, or has little bandwidth.
  */
 
-import type { LinkView } from "@etcd-ts/api/internal";
+import type { LinkView } from "@etcd-ts/api";
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import type { Clock, Network } from "../env.js";
 

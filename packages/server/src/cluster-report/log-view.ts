@@ -1,6 +1,6 @@
 /** Where a member's log ends, and for how long it has had no leader. A recovery is planned by those. */
 
-import type { LogView } from "@etcd-ts/api/internal";
+import type { LogView } from "@etcd-ts/api";
 import type { MemoryStorage } from "@etcd-ts/raft";
 import type { Member } from "../member/member.js";
 

@@ -1,8 +1,8 @@
 /** This member's part of the cluster report. Other members fetch it from the peer port. */
 
+import type { BackupView, MemberView } from "@etcd-ts/api";
+import { build } from "@etcd-ts/api/build";
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
-import type { BackupView, MemberView } from "@etcd-ts/api/internal";
-import { build } from "@etcd-ts/api/internal/build";
 import type { Member } from "../member/member.js";
 import { serverVersion } from "../version.js";
 import { logViewOf } from "./log-view.js";

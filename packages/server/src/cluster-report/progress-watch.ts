@@ -3,7 +3,7 @@
  * it, writes nothing, and changes nothing in the cluster. More requests cause no more reads or tests of the links.
  */
 
-import { type LinkView, ProgressLog, type ProgressView, progressWindowMs, type Work } from "@etcd-ts/api/internal";
+import { type LinkView, ProgressLog, type ProgressView, progressWindowMs, type Work } from "@etcd-ts/api";
 import type { Network, Timer } from "../env.js";
 import type { Member } from "../member/member.js";
 import { testLink } from "./link-test.js";

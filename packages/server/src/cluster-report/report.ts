@@ -6,7 +6,7 @@
  *  list is open to the caller.
  */
 
-import type { ClusterReport, Probe } from "@etcd-ts/api/internal";
+import type { ClusterReport, Probe } from "@etcd-ts/api";
 
 /** How long a member has to respond. The page waits longer for the whole report. */
 export const probeTimeoutMs = 2000;

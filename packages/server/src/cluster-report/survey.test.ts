@@ -1,4 +1,4 @@
-import { absenceHeader, peerUrlTaken, waitingToJoin } from "@etcd-ts/api/internal";
+import { absenceHeader, peerUrlTaken, waitingToJoin } from "@etcd-ts/api";
 import { expect, test } from "vitest";
 import { redacted, shared } from "./report.js";
 import { probePeer } from "./survey.js";

@@ -9,7 +9,7 @@ import {
   peerUrlTaken,
   waitingToJoin,
   waitsToJoin,
-} from "@etcd-ts/api/internal";
+} from "@etcd-ts/api";
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import type { Network } from "../env.js";
 import type { Member } from "../member/member.js";

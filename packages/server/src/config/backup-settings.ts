@@ -1,6 +1,6 @@
 /** Decides which settings of backups go together. */
 
-import { absoluteTime } from "@etcd-ts/cli/internal";
+import { absoluteTime } from "@etcd-ts/cli";
 import type { FlagValues } from "./flag-values.js";
 
 /** Returns what is wrong with the settings, or undefined if they are valid. */

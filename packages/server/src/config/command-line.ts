@@ -1,6 +1,6 @@
 /** Reads a command line as Go's flag package does. Source: Go flag.FlagSet.Parse. */
 
-import { shownArgument, withoutSecrets } from "@etcd-ts/cli/internal";
+import { shownArgument, withoutSecrets } from "@etcd-ts/cli";
 import { FlagValues, kindOf } from "./flag-values.js";
 
 export type CommandLine =

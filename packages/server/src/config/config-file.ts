@@ -4,8 +4,8 @@
  * Source: etcd server/embed/config.go configFromFile.
  */
 
+import { hidden, isSecretFlag } from "@etcd-ts/cli";
 import { formatDuration, parseDuration } from "@etcd-ts/cli/go-values";
-import { hidden, isSecretFlag } from "@etcd-ts/cli/internal";
 import { isScalar, LineCounter, parseAllDocuments, visit } from "yaml";
 import { cleanConfigText, decodeConfigText } from "./config-text.js";
 import type { Note } from "./environment.js";

@@ -1,7 +1,7 @@
 /** Reads `ETCD_*` variables into flags that the command line did not set. Source: etcd pkg/flags/flag.go. */
 
+import { hidden } from "@etcd-ts/cli";
 import { parseBool } from "@etcd-ts/cli/go-values";
-import { hidden } from "@etcd-ts/cli/internal";
 import type { LogFields, LogLevel } from "../env.js";
 import type { FlagValues } from "./flag-values.js";
 import { environmentName, type FlagName, flagNames } from "./flags.js";

@@ -1,8 +1,8 @@
 /** Values of flags: how the text of each kind is read, and a typed record of one value for every flag. */
 
 import { assert } from "@etcd-ts/api";
+import { daysAsHours } from "@etcd-ts/cli";
 import { parseBool, parseDuration, parseInteger } from "@etcd-ts/cli/go-values";
-import { daysAsHours } from "@etcd-ts/cli/internal";
 import { type MemberUrl, parseUrl } from "@etcd-ts/store";
 import { type FeatureGates, parseFeatureGates } from "./feature-gates.js";
 import { type FlagKind, type FlagName, type FlagSpec, flagNames, type flags, flagTable, isFlagName } from "./flags.js";

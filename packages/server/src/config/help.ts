@@ -1,6 +1,6 @@
 /** The texts of `etcd --help`, of a wrong command line and of `etcd --version`. */
 
-import type { Build } from "@etcd-ts/api/internal/build";
+import type { Build } from "@etcd-ts/api/build";
 import { featureGateTable } from "./feature-gates.js";
 import { flagNames, flagTable, helpGroups } from "./flags.js";
 

@@ -1,6 +1,6 @@
 /** Turns a command line, variables and a file into a member's configuration, or into the text to print instead. */
 
-import { withoutSecrets } from "@etcd-ts/cli/internal";
+import { withoutSecrets } from "@etcd-ts/cli";
 import { applyLegacyFlags } from "./apply-legacy-flags.js";
 import { buildConfig } from "./build-config.js";
 import { parseCommandLine } from "./command-line.js";

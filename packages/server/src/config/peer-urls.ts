@@ -4,8 +4,8 @@
  * Source: etcd pkg/netutil/netutil.go URLStringsEqual.
  */
 
-import { shownUrl } from "@etcd-ts/cli/internal";
-import { canonicalAddress, joinHostPort } from "@etcd-ts/grpc/internal";
+import { shownUrl } from "@etcd-ts/cli";
+import { canonicalAddress, joinHostPort } from "@etcd-ts/grpc";
 import { type MemberUrl, parseUrl } from "@etcd-ts/store";
 import type { Env } from "../env.js";
 import { isIpAddress } from "./member-url.js";

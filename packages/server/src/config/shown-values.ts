@@ -1,7 +1,7 @@
 /** Settings as they may be shown to others: without passwords, tokens and what programs around the member were told. */
 
+import { hidden, isSecretFlag, secretsIn, withoutSecrets } from "@etcd-ts/cli";
 import { formatDuration } from "@etcd-ts/cli/go-values";
-import { hidden, isSecretFlag, secretsIn, withoutSecrets } from "@etcd-ts/cli/internal";
 import { type FlagValue, type FlagValues, kindOf } from "./flag-values.js";
 import { type FlagName, flagNames, flags, flagTable } from "./flags.js";
 

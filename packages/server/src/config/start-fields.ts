@@ -3,7 +3,7 @@
  * of one that does not do what it should. Source: etcd server/embed/etcd.go print.
  */
 
-import { build } from "@etcd-ts/api/internal/build";
+import { build } from "@etcd-ts/api/build";
 import { formatDuration } from "@etcd-ts/cli/go-values";
 import type { MemberUrl } from "@etcd-ts/store";
 import { serverVersion } from "../version.js";

@@ -10,19 +10,20 @@
 
 import { assert, emptyBytes } from "@etcd-ts/api";
 import { decodeConfChange } from "@etcd-ts/api/raftpb";
-import { TimeBudget } from "@etcd-ts/grpc/internal";
+import { TimeBudget } from "@etcd-ts/grpc";
 import { type ConfChange, type ConfState, type Entry, EntryType } from "@etcd-ts/raft";
 import {
   type ApplyOptions,
   type Backend,
   type Budget,
+  Fetches,
   type Membership,
   type MembershipEffect,
   type Outcome,
+  type RowReader,
   type StateMachine,
   storeConfState,
 } from "@etcd-ts/store";
-import { Fetches, type RowReader } from "@etcd-ts/store/internal";
 import type { Clock } from "../env.js";
 import type { Refusal } from "../refusal.js";
 import { schedulerOf } from "../scheduler/scheduler.js";

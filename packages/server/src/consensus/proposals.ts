@@ -14,11 +14,11 @@
  * Source: etcd server/etcdserver/v3_server.go processInternalRaftRequestOnce.
  */
 
+import type { WriteId } from "@etcd-ts/api";
 import { encodeInternalRequest, type InternalField, sizeInternalRequest } from "@etcd-ts/api";
-import type { WriteId } from "@etcd-ts/api/internal";
 import type { ConfChange } from "@etcd-ts/raft";
 import type { Outcome, Sender } from "@etcd-ts/store";
-import { SlabAllocator } from "@etcd-ts/store/internal";
+import { SlabAllocator } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
 import { deadlineExceeded, proposalDropped, type Refusal } from "../refusal.js";
 import { type AppliedWrite, conflictOf } from "../retries/deduplicator.js";

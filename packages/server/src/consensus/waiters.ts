@@ -3,7 +3,7 @@
  * for expired ones at every tick, because a timer for each would cost more than the proposal itself.
  */
 
-import { IdTable } from "@etcd-ts/grpc/internal";
+import { IdTable } from "@etcd-ts/grpc";
 
 export interface Waiter<T> {
   /** Monotonic milliseconds. */

@@ -1,7 +1,8 @@
 /** The ports for clients and metrics scrapers: the member's services over gRPC and HTTP, and its listeners. */
 
+import type { ClusterReport } from "@etcd-ts/api";
 import { limits as apiLimits, errorSpecs } from "@etcd-ts/api";
-import type { ClusterReport } from "@etcd-ts/api/internal";
+import type { AdminRoute } from "@etcd-ts/grpc";
 import {
   GrpcServer,
   type HttpExchange,
@@ -12,7 +13,6 @@ import {
   serverLimits,
   type TlsSource,
 } from "@etcd-ts/grpc";
-import type { AdminRoute } from "@etcd-ts/grpc/internal";
 import { ProgressWatch } from "../cluster-report/progress-watch.js";
 import { clusterSurvey } from "../cluster-report/survey.js";
 import type { MemberConfig, TracingConfig } from "../config/member-config.js";

@@ -1,6 +1,6 @@
 /** Connects `--backup-url` to a member. The backup package is loaded only when the flag is set. */
 
-import type { RecoveryFacts } from "@etcd-ts/api/internal";
+import type { RecoveryFacts } from "@etcd-ts/api";
 import type { ContinuousOptions, Repository } from "@etcd-ts/backup";
 import { forgetForcedStart, noteBackup, readProvenance } from "../bootstrap/restored-history.js";
 import { probeTimeoutMs } from "../cluster-report/report.js";
@@ -35,7 +35,7 @@ export async function openContinuousBackup(
   const { partBytes, memoryBytes } = bufferSizesOf(process, config);
   const repositoryOptions = { recipients, scratchParent, hasUnnamedScratch: true, partBytes };
   const repository = await Repository.open(backupUrl, repositoryOptions).catch(refuseUrl);
-  const { bufferDefault, directoryAt, isolateDirectory, storeDigestOf } = await import("@etcd-ts/backup/internal");
+  const { bufferDefault, directoryAt, isolateDirectory, storeDigestOf } = await import("@etcd-ts/backup");
   let releases: readonly (() => void)[] = [];
   const release = (): void => {
     for (const each of releases) each();
@@ -94,7 +94,7 @@ export async function openContinuousBackup(
 }
 
 async function readLastLife(repository: Repository, member: Member): Promise<RecoveryFacts["backups"]> {
-  const { lastLifeOf } = await import("@etcd-ts/backup/internal");
+  const { lastLifeOf } = await import("@etcd-ts/backup");
   const { clock, clusterId } = member;
   const limit = new AbortController();
   return new Promise((resolve, reject) => {

@@ -1,6 +1,6 @@
 /** A member with its listeners, in this process: what `etcd` runs and what a program embeds (`embedded.ts`). */
 
-import { settingsOf } from "@etcd-ts/api/internal";
+import { settingsOf } from "@etcd-ts/api";
 import { flushResponses, StatusCode, type TlsSource } from "@etcd-ts/grpc";
 import type { MemberUrl } from "@etcd-ts/store";
 import { CrashCounter } from "../bootstrap/crash-counter.js";

@@ -21,7 +21,7 @@ export function isolatedBackups(
   let starting: Promise<void> | undefined;
   const start = async (): Promise<void> => {
     try {
-      release = (await import("@etcd-ts/backup/internal")).isolateDirectory(directory);
+      release = (await import("@etcd-ts/backup")).isolateDirectory(directory);
     } catch (error) {
       logger.log("error", "failed to load the code for backups", { error: String(error) });
     }

@@ -3,9 +3,9 @@
  * and the cluster report. gRPC connections are refused and all probes fail, so that clients go on avoiding the member.
  */
 
-import { leaderlessTimeoutsMin } from "@etcd-ts/api/internal";
+import { leaderlessTimeoutsMin } from "@etcd-ts/api";
+import type { AdminRoute } from "@etcd-ts/grpc";
 import { GrpcServer, type PortService } from "@etcd-ts/grpc";
-import type { AdminRoute } from "@etcd-ts/grpc/internal";
 import { clusterSurvey } from "../cluster-report/survey.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env, Timer } from "../env.js";

@@ -1,9 +1,8 @@
 /** Connects the route of `etcdctl recover` with a member: it checks who asks, and writes the audit record. */
 
-import { errorSpecs } from "@etcd-ts/api";
-import { type RecoveryRequest, type RecoveryResponse, recoveryPath } from "@etcd-ts/api/internal";
-import { shortened } from "@etcd-ts/cli/internal";
-import type { AdminRoute } from "@etcd-ts/grpc/internal";
+import { errorSpecs, type RecoveryRequest, type RecoveryResponse, recoveryPath } from "@etcd-ts/api";
+import { shortened } from "@etcd-ts/cli";
+import type { AdminRoute } from "@etcd-ts/grpc";
 import { type RecoveryPorts, RecoveryService } from "../bootstrap/recovery-service.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env, LineSink } from "../env.js";

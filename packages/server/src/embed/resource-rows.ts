@@ -7,8 +7,8 @@ import {
   type ResourceUse,
   resourceUse,
   type ValidityPeriod,
-} from "@etcd-ts/api/internal";
-import { type TlsContents, validitiesOf } from "@etcd-ts/grpc/internal";
+} from "@etcd-ts/api";
+import { type TlsContents, validitiesOf } from "@etcd-ts/grpc";
 import { diskRows, spareFiles } from "../cluster-report/disk-rows.js";
 import type { MemberConfig } from "../config/member-config.js";
 import { walBytesLimit } from "../consensus/log-keeper.js";

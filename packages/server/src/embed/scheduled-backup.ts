@@ -1,7 +1,6 @@
 /** Connects `--backup-dir` to a member. The backup package is loaded only when the flag is set. */
 
-import type { BackupReport, TakenBackup } from "@etcd-ts/backup";
-import type { Presence } from "@etcd-ts/backup/internal";
+import type { BackupReport, Presence, TakenBackup } from "@etcd-ts/backup";
 import { noteBackup, readProvenance } from "../bootstrap/restored-history.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
@@ -38,7 +37,7 @@ export function scheduledBackups(
   const keepAlive = async (backup: TakenBackup, signal: AbortSignal): Promise<void> => {
     isTaking = false;
     if (presence !== undefined) return;
-    const { presenceAfter } = await import("@etcd-ts/backup/internal");
+    const { presenceAfter } = await import("@etcd-ts/backup");
     const changed = (): void => schedule.noteDoubt(presence?.doubt, presence?.obstacle);
     presence = await presenceAfter(client, backupDir, backup, {
       member: options.member,

@@ -1,6 +1,6 @@
 /** The HTTP handlers of client listeners and metrics listeners. */
 
-import { type ProgressView, progressPath } from "@etcd-ts/api/internal";
+import { type ProgressView, progressPath } from "@etcd-ts/api";
 import type { HttpHandler } from "@etcd-ts/grpc";
 import { shownCommandLine } from "../config/shown-values.js";
 import type { Logger } from "../env.js";

@@ -3,8 +3,7 @@
  * has the same share as one of gRPC and is disconnected by the same rule when it does not read.
  */
 
-import type { PeerInfo, ResponseGate, ResponseHolder } from "@etcd-ts/grpc";
-import type { UploadBudget } from "@etcd-ts/grpc/internal";
+import type { PeerInfo, ResponseGate, ResponseHolder, UploadBudget } from "@etcd-ts/grpc";
 
 export interface GatewayBudget {
   readonly responseGate: Pick<ResponseGate, "add" | "holders">;

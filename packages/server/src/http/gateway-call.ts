@@ -4,6 +4,7 @@
  */
 
 import type { AnyMethod } from "@etcd-ts/api";
+import type { Uploader } from "@etcd-ts/grpc";
 import {
   type CallObserver,
   type HttpExchange,
@@ -16,7 +17,6 @@ import {
   sizeOfPieces,
   slowClient,
 } from "@etcd-ts/grpc";
-import type { Uploader } from "@etcd-ts/grpc/internal";
 import type { Timer } from "../env.js";
 import type { ConnectionBacklog, GatewayBudget, HeldResponse } from "./gateway-backlog.js";
 import type { CallHead } from "./gateway-metadata.js";

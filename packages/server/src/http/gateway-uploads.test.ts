@@ -1,6 +1,5 @@
 import { kv, watch } from "@etcd-ts/api";
-import { ResponseGate, responseBudget } from "@etcd-ts/grpc";
-import { UploadBudget } from "@etcd-ts/grpc/internal";
+import { ResponseGate, responseBudget, UploadBudget } from "@etcd-ts/grpc";
 import { expect, test, vi } from "vitest";
 import { FakeClock, settle } from "../peers/testing/fake-clock.js";
 import { nodeBase64Writer as writeBase64 } from "../platform/encoding/base64.js";

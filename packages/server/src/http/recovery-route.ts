@@ -3,8 +3,7 @@
  * `--cors` has no effect on it. Without a quorum nobody can get a token, so each request carries its own credentials.
  */
 
-import { decodeBase64, decodeUtf8 } from "@etcd-ts/api";
-import { type RecoveryRequest, type RecoveryResponse, recoveryHeader } from "@etcd-ts/api/internal";
+import { decodeBase64, decodeUtf8, type RecoveryRequest, type RecoveryResponse, recoveryHeader } from "@etcd-ts/api";
 import type { MemberExchange, MemberHandler } from "./guarded-exchange.js";
 
 export interface Password {

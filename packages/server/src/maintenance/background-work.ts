@@ -1,7 +1,7 @@
 /** What a member does in steps between other work: catching watchers up, compacting, giving leases their expiries. */
 
 import type { Lessor, Mvcc, StateMachine, WatchHub } from "@etcd-ts/store";
-import { Fetches } from "@etcd-ts/store/internal";
+import { Fetches } from "@etcd-ts/store";
 import type { Clock, Logger } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { requestTimeoutMs } from "../request-timeout.js";

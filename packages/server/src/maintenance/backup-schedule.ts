@@ -3,7 +3,7 @@
  * interval. One that fails, or that no quorum has confirmed, is tried again sooner and is not recorded as a success.
  */
 
-import type { BackupView } from "@etcd-ts/api/internal";
+import type { BackupView } from "@etcd-ts/api";
 import type { BackupReport, TakenBackup } from "@etcd-ts/backup";
 import type { Clock, Logger, Timer } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";

@@ -1,6 +1,6 @@
 /** Runs the continuous backup of `--backup-url` for as long as this member is the leader. */
 
-import type { BackupView } from "@etcd-ts/api/internal";
+import type { BackupView } from "@etcd-ts/api";
 import type { ContinuousBackup, ContinuousListener } from "@etcd-ts/backup";
 import { Backlog } from "../consensus/backlog.js";
 import type { Clock, Logger, Timer } from "../env.js";

@@ -4,7 +4,7 @@
  * docs/internals/replicas.md.
  */
 
-import type { ReplicaView } from "@etcd-ts/api/internal";
+import type { ReplicaView } from "@etcd-ts/api";
 import type { ReadDone } from "../consensus/read-index.js";
 import type { Clock, Logger } from "../env.js";
 

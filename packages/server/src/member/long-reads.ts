@@ -8,7 +8,7 @@
 
 import { StatusCode } from "@etcd-ts/grpc";
 import type { SlicedRead } from "@etcd-ts/store";
-import { Fetches } from "@etcd-ts/store/internal";
+import { Fetches } from "@etcd-ts/store";
 import type { LimitStatus } from "../refusal.js";
 import { type EarlierQueue, type FairQueue, type Flow, memberFlow } from "../scheduler/fair-queue.js";
 import { longReads, quantumMs } from "../scheduler/limits.js";

@@ -5,8 +5,8 @@
  * Source: etcd server/etcdserver/server.go, v3_server.go.
  */
 
+import type { AutoMembershipView, ProgressView } from "@etcd-ts/api";
 import { type InternalField, limits, type Reason } from "@etcd-ts/api";
-import type { AutoMembershipView, ProgressView } from "@etcd-ts/api/internal";
 import type { ServerCall } from "@etcd-ts/grpc";
 import type { ConfChange, Message, Status } from "@etcd-ts/raft";
 import {

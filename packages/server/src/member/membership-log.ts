@@ -3,7 +3,7 @@
  * server/etcdserver/api/membership/cluster.go.
  */
 
-import { shownUrl } from "@etcd-ts/cli/internal";
+import { shownUrl } from "@etcd-ts/cli";
 import type { MembershipEffect } from "@etcd-ts/store";
 import type { Logger } from "../env.js";
 

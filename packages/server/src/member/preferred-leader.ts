@@ -4,7 +4,7 @@
  * request and the same pauses.
  */
 
-import type { PreferenceView } from "@etcd-ts/api/internal";
+import type { PreferenceView } from "@etcd-ts/api";
 import { formatDuration } from "@etcd-ts/cli/go-values";
 import type { Status } from "@etcd-ts/raft";
 import type { Membership } from "@etcd-ts/store";

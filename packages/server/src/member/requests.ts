@@ -10,9 +10,9 @@
  */
 
 import type { Reason } from "@etcd-ts/api";
-import type { ByteBudget } from "@etcd-ts/grpc/internal";
+import type { ByteBudget } from "@etcd-ts/grpc";
 import type { Access, AuthPort, Budget, Lessor, Outcome, Refused, SlicedRead, Task } from "@etcd-ts/store";
-import { Fetches, SlabAllocator } from "@etcd-ts/store/internal";
+import { Fetches, SlabAllocator } from "@etcd-ts/store";
 import type { ReadDone } from "../consensus/read-index.js";
 import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";

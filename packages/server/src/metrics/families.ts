@@ -3,9 +3,8 @@
  * Source: the exposition of etcd 3.7.3.
  */
 
-import { grpcCodeNames } from "@etcd-ts/api";
-import { type ResourceUse, resourceStates } from "@etcd-ts/api/internal";
-import { build } from "@etcd-ts/api/internal/build";
+import { grpcCodeNames, type ResourceUse, resourceStates } from "@etcd-ts/api";
+import { build } from "@etcd-ts/api/build";
 import type { Histogram } from "./histogram.js";
 import type { LabelledHistograms, LabelledNumbers, LabelValues } from "./labelled.js";
 import type { GrpcMethodMetrics, MemberMetrics, PeerMetrics, SnapshotMetrics } from "./member-metrics.js";

@@ -4,7 +4,7 @@
  * show to everyone.
  */
 
-import { pauseMsMin } from "@etcd-ts/api/internal";
+import { pauseMsMin } from "@etcd-ts/api";
 import type { Histogram } from "./histogram.js";
 import type { GrpcMethodMetrics, MemberMetrics, PeerMetrics } from "./member-metrics.js";
 

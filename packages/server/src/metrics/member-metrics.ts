@@ -6,8 +6,8 @@
  *  Families of the exposition are in `families.ts`.
  */
 
+import type { BackupView, ResourceUse, Settings } from "@etcd-ts/api";
 import { allMethods } from "@etcd-ts/api";
-import type { BackupView, ResourceUse, Settings } from "@etcd-ts/api/internal";
 import { exponentialBounds, Histogram } from "./histogram.js";
 import { LabelledHistograms, LabelledNumbers } from "./labelled.js";
 import { QueueMetrics } from "./queue-metrics.js";

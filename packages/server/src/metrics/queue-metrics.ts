@@ -1,4 +1,4 @@
-import type { OverloadKind } from "@etcd-ts/api/internal";
+import type { OverloadKind } from "@etcd-ts/api";
 import { exponentialBounds } from "./histogram.js";
 import { LabelledHistograms, LabelledNumbers } from "./labelled.js";
 

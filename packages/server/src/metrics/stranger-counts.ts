@@ -1,6 +1,6 @@
 /** Counts the Raft requests of processes that take this member for their peer, but are not in its cluster. */
 
-import type { Strangers } from "@etcd-ts/api/internal";
+import type { Strangers } from "@etcd-ts/api";
 
 const callersMax = 16;
 /** A peer repeats a refused request several times a second, so one that is silent for this long has stopped. */

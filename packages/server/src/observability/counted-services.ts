@@ -1,7 +1,7 @@
 /** Counts the calls of a service table, as grpc-prometheus and etcd's own interceptors do. */
 
 import { methodsByPath } from "@etcd-ts/api";
-import { retries } from "@etcd-ts/api/internal/services";
+import { retries } from "@etcd-ts/api/services";
 import type { CallObserver, MethodHandler, ServerCall, ServiceTable, StatusCode } from "@etcd-ts/grpc";
 import type { Cell } from "../metrics/labelled.js";
 import type { GrpcMethodMetrics, MemberMetrics } from "../metrics/member-metrics.js";

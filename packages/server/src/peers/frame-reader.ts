@@ -4,7 +4,7 @@
  */
 
 import { assert } from "@etcd-ts/api";
-import { readUint64 } from "@etcd-ts/store/internal/rows";
+import { readUint64 } from "@etcd-ts/store/rows";
 
 export class FrameReader {
   #chunks: Uint8Array[] = [];

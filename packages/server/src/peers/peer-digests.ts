@@ -5,7 +5,7 @@
  */
 
 import { decodeUtf8, emptyBytes } from "@etcd-ts/api";
-import { writeUint64 } from "@etcd-ts/store/internal/rows";
+import { writeUint64 } from "@etcd-ts/store/rows";
 import { type Database, tableNames } from "../database.js";
 import type { Network, ServedRequest } from "../env.js";
 import type { DigestComparison } from "../maintenance/corruption-monitor.js";

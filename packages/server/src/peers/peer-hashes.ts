@@ -1,7 +1,7 @@
 /** Asks the other members for the hash of their data. Source: etcd server/etcdserver/corrupt.go HashByRev. */
 
 import { decodeUtf8, encodeUtf8 } from "@etcd-ts/api";
-import { shownUrl } from "@etcd-ts/cli/internal";
+import { shownUrl } from "@etcd-ts/cli";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env, Network } from "../env.js";
 import type { CorruptionMonitorOptions, DamagedPeer, PeerHash } from "../maintenance/corruption-monitor.js";

@@ -4,9 +4,9 @@
  * Source: etcd server/etcdserver/api/etcdhttp/peer.go, server/lease/leasehttp/http.go.
  */
 
+import type { MemberView } from "@etcd-ts/api";
 import { bytesFromLatin1, decodeUtf8, errorSpecs, lease, messageBytes } from "@etcd-ts/api";
 import { decodeLeaseKeepAliveRequest } from "@etcd-ts/api/etcdserverpb";
-import type { MemberView } from "@etcd-ts/api/internal";
 import {
   decodeLeaseInternalRequest,
   encodeLeaseInternalResponse,

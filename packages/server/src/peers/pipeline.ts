@@ -7,7 +7,7 @@
 
 import { messageBytes } from "@etcd-ts/api";
 import { encodeMessage, sizeMessage } from "@etcd-ts/api/raftpb";
-import { shownUrl } from "@etcd-ts/cli/internal";
+import { shownUrl } from "@etcd-ts/cli";
 import type { Message } from "@etcd-ts/raft";
 import type { Network, PostResponse } from "../env.js";
 import { waitLimits } from "../scheduler/limits.js";

@@ -7,7 +7,7 @@
  * Source: etcd server/etcdserver/api/rafthttp/snapshot_sender.go, server.go sendMergedSnap.
  */
 
-import { shownUrl } from "@etcd-ts/cli/internal";
+import { shownUrl } from "@etcd-ts/cli";
 import type { Message } from "@etcd-ts/raft";
 import type { Clock, Compression, Logger, Network } from "../env.js";
 import type { Member } from "../member/member.js";

@@ -10,7 +10,7 @@
 
 import { decodeEntry, encodeEntry, encodeMessage, sizeMessage } from "@etcd-ts/api/raftpb";
 import { createMessage, type Entry, type Message, MessageType } from "@etcd-ts/raft";
-import { writeUint64 } from "@etcd-ts/store/internal/rows";
+import { writeUint64 } from "@etcd-ts/store/rows";
 import { FrameReader } from "./frame-reader.js";
 import { decodeRaftMessage } from "./raft-message.js";
 

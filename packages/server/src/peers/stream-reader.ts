@@ -6,7 +6,7 @@
  */
 
 import { DecodeError } from "@etcd-ts/api";
-import { shownUrl } from "@etcd-ts/cli/internal";
+import { shownUrl } from "@etcd-ts/cli";
 import type { Message } from "@etcd-ts/raft";
 import type { Clock, Logger, Network, PeerStream, Timer } from "../env.js";
 import { hexId, type LocalIdentity, parseHexId, requestHeaders } from "./identity.js";

@@ -1,8 +1,7 @@
 // The global of the same name asks a getter each time.
 
 import { performance } from "node:perf_hooks";
-import { flushResponsesAfter } from "@etcd-ts/grpc";
-import { loopBudget, setImmediate, setLongTimeout } from "@etcd-ts/grpc/internal";
+import { flushResponsesAfter, loopBudget, setImmediate, setLongTimeout } from "@etcd-ts/grpc";
 import type { Clock, Timer } from "../env.js";
 import { cpuShortage } from "./process/cpu-shortage.js";
 

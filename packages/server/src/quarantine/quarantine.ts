@@ -9,8 +9,8 @@
  * A member with no healthy peer raises the alarm and serves the rows that pass their checksums, unless apply has halted.
  */
 
+import type { RepairState } from "@etcd-ts/api";
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
-import type { RepairState } from "@etcd-ts/api/internal";
 import type { Status } from "@etcd-ts/raft";
 import type { AlarmStore, Membership } from "@etcd-ts/store";
 import type { Clock, Logger, Timer } from "../env.js";

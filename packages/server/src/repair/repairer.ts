@@ -7,7 +7,7 @@
  * just restarted: a database that the log reaches, and entries that apply skips up to the database's index.
  */
 
-import { damageAdvice, type RepairState } from "@etcd-ts/api/internal";
+import { damageAdvice, type RepairState } from "@etcd-ts/api";
 import type { Timer } from "../env.js";
 import type { Member } from "../member/member.js";
 import type { CopyPosition } from "../member/snapshot-installer.js";

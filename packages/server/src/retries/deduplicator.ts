@@ -5,7 +5,7 @@
  * See docs/internals/retries.md.
  */
 
-import type { WriteId } from "@etcd-ts/api/internal";
+import type { WriteId } from "@etcd-ts/api";
 import type { Entry, RawNode } from "@etcd-ts/raft";
 import { Budget, type Outcome } from "@etcd-ts/store";
 import type { MemberMetrics } from "../metrics/member-metrics.js";

@@ -3,8 +3,7 @@
  * etcd and earlier releases drop them.
  */
 
-import { emptyBytes, isDecodeError, messageBytes } from "@etcd-ts/api";
-import { decodeRepeat, encodeRepeat, sizeRepeat } from "@etcd-ts/api/internal";
+import { decodeRepeat, emptyBytes, encodeRepeat, isDecodeError, messageBytes, sizeRepeat } from "@etcd-ts/api";
 import { createMessage, type Entry, EntryType, type Message, MessageType } from "@etcd-ts/raft";
 import { plainStatusOf } from "../refusal.js";
 import type { WriteResult } from "./results.js";

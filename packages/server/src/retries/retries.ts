@@ -1,6 +1,6 @@
 /** Connects the deduplicator with this member's proposals, its applier and its peers. */
 
-import type { WriteId } from "@etcd-ts/api/internal";
+import type { WriteId } from "@etcd-ts/api";
 import type { Entry, Message, RawNode } from "@etcd-ts/raft";
 import type { Budget, Outcome, StateMachine } from "@etcd-ts/store";
 import type { MemberMetrics } from "../metrics/member-metrics.js";

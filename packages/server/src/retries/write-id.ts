@@ -1,7 +1,13 @@
 /** The id of a client's write in its log entry. It comes first, so that an entry without one is told by its first byte. */
 
-import { sizeLengthPrefixed, writeVarint32 } from "@etcd-ts/api";
-import { decodeWriteId, encodeWriteId, sizeWriteId, type WriteId } from "@etcd-ts/api/internal";
+import {
+  decodeWriteId,
+  encodeWriteId,
+  sizeLengthPrefixed,
+  sizeWriteId,
+  type WriteId,
+  writeVarint32,
+} from "@etcd-ts/api";
 
 /** Field 20,000 with a length. The requests of etcd have numbers below 10,000. */
 const tag = [0x82, 0xe2, 0x09] as const;

@@ -4,7 +4,7 @@
  * can tell an id that is new from one that may be lost.
  */
 
-import type { WriteId } from "@etcd-ts/api/internal";
+import type { WriteId } from "@etcd-ts/api";
 import { responseNotKept, type WriteResult } from "./results.js";
 import { hashText } from "./write-id.js";
 

@@ -7,8 +7,8 @@
  */
 
 import { kv } from "@etcd-ts/api";
+import type { ByteBudget } from "@etcd-ts/grpc";
 import { type MethodHandler, type ServerCall, type ServiceTable, StatusCode, type StreamReceiver } from "@etcd-ts/grpc";
-import type { ByteBudget } from "@etcd-ts/grpc/internal";
 import type { Authentication } from "../auth/authentication.js";
 import type { Clock, Logger } from "../env.js";
 import type { Requests } from "../member/requests.js";

@@ -1,7 +1,7 @@
 /** etcdserverpb.Auth. Source: etcd server/etcdserver/api/v3rpc/auth.go, server/etcdserver/v3_server.go. */
 
 import { auth, InternalField, type Method, messageBytes } from "@etcd-ts/api";
-import type { ByteBudget } from "@etcd-ts/grpc/internal";
+import type { ByteBudget } from "@etcd-ts/grpc";
 import { type AuthTable, encodeHeaderResponse, sizeHeaderResponse } from "@etcd-ts/store";
 import type { Authentication, Hashed, Login } from "../auth/authentication.js";
 import { GrowthLimit } from "../auth/growth-limit.js";

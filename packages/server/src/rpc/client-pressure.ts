@@ -9,8 +9,8 @@ import {
   ResponseGate,
   responseBudget,
   type ServerCall,
+  UploadBudget,
 } from "@etcd-ts/grpc";
-import { UploadBudget } from "@etcd-ts/grpc/internal";
 import type { Env } from "../env.js";
 import { LabelledNumbers } from "../metrics/labelled.js";
 import { LimitLog, limitMessages } from "../metrics/limit-log.js";

@@ -14,6 +14,7 @@ import { tooLargeToSend } from "@etcd-ts/grpc";
 import {
   answerBytesMax,
   type Budget,
+  beginsWithWrite,
   type CompactionOutcome,
   checkDeleteRange,
   checkPutSizes,
@@ -36,7 +37,6 @@ import {
   type Task,
   type TxnResult,
 } from "@etcd-ts/store";
-import { beginsWithWrite } from "@etcd-ts/store/internal";
 import type { LongRead } from "../member/requests.js";
 import { shownSummary, shownText } from "../observability/telemetry/shown-request.js";
 import type { LimitStatus, Refusal } from "../refusal.js";

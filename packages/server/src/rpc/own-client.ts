@@ -7,8 +7,8 @@
 
 import { errorSpecs, isEtcdError, watch } from "@etcd-ts/api";
 import { type Connection, EtcdClient, type LeaseHolder, singleConnection } from "@etcd-ts/client";
+import type { ByteBudget } from "@etcd-ts/grpc";
 import { connectInProcess, type MetadataEntries, type ServiceTable, type Status, StatusCode } from "@etcd-ts/grpc";
-import type { ByteBudget } from "@etcd-ts/grpc/internal";
 import { isThroughGateway } from "../auth/authentication.js";
 import type { Clock } from "../env.js";
 import { keptBytesBudget } from "../scheduler/kept-bytes.js";

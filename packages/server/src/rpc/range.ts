@@ -6,6 +6,7 @@
 
 import { bytesFromLatin1, kv, latin1FromBytes, type Reason } from "@etcd-ts/api";
 import { RangeRequestSpans, scanRangeRequest } from "@etcd-ts/api/etcdserverpb";
+import type { Fetches } from "@etcd-ts/store";
 import {
   type AuthPort,
   checkRangeSizes,
@@ -15,7 +16,6 @@ import {
   sizeRangeResponse,
   wantsWholeRecords,
 } from "@etcd-ts/store";
-import type { Fetches } from "@etcd-ts/store/internal";
 import type { Caller } from "../member/request-context.js";
 import type { LongRead, ShortRead } from "../member/requests.js";
 import { keyText, shownMessage, shownText } from "../observability/telemetry/shown-request.js";

@@ -2,8 +2,7 @@
  * Responds with the result of a range, deletion or transaction. What is large in it is handed on in pieces, not copied.
  */
 
-import type { ServerCall } from "@etcd-ts/grpc";
-import type { BufferOwner } from "@etcd-ts/grpc/internal";
+import type { BufferOwner, ServerCall } from "@etcd-ts/grpc";
 import { type OpResult, Splices, sizeInPieces } from "@etcd-ts/store";
 
 /**

@@ -3,9 +3,9 @@
  * otherwise takes its id into the log. See docs/internals/retries.md.
  */
 
+import type { WriteId } from "@etcd-ts/api";
 import { type AnyMethod, encodeBase64, kv, lease } from "@etcd-ts/api";
-import type { WriteId } from "@etcd-ts/api/internal";
-import { retries } from "@etcd-ts/api/internal/services";
+import { retries } from "@etcd-ts/api/services";
 import { encodeHeaderResponse, sizeHeaderResponse } from "@etcd-ts/store";
 import type { Member } from "../member/member.js";
 import type { Refusal } from "../refusal.js";

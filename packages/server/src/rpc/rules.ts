@@ -5,7 +5,7 @@
  */
 
 import { auth, backup, cluster, election, kv, lease, load, lock, maintenance, space, watch } from "@etcd-ts/api";
-import { retries } from "@etcd-ts/api/internal/services";
+import { retries } from "@etcd-ts/api/services";
 
 export interface Rule {
   /**

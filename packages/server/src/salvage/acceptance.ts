@@ -6,7 +6,7 @@
 import { compareBytes, latin1FromBytes, messageBytes } from "@etcd-ts/api";
 import { decodeKeyValue, encodeKeyValue, sizeKeyValue } from "@etcd-ts/api/mvccpb";
 import { leaseRowKey } from "@etcd-ts/store";
-import { isTombstoneKey } from "@etcd-ts/store/internal/rows";
+import { isTombstoneKey } from "@etcd-ts/store/rows";
 import { tableNames } from "../database.js";
 import { describeRow } from "../storage/checksums/damage.js";
 import { keyTable } from "../storage/checksums/verify-tables.js";

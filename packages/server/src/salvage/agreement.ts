@@ -1,7 +1,7 @@
 /** Checks that data directories have one history. Salvage cannot know which of two is the right one, so the operator chooses. */
 
 import { compareBytes, latin1FromBytes } from "@etcd-ts/api";
-import { isTombstoneKey, readMain } from "@etcd-ts/store/internal/rows";
+import { isTombstoneKey, readMain } from "@etcd-ts/store/rows";
 import type { MemberConfig } from "../config/member-config.js";
 import { describeRow } from "../storage/checksums/damage.js";
 import { keyTable } from "../storage/checksums/verify-tables.js";

@@ -2,9 +2,8 @@
 
 import { compareBytes, equalBytes } from "@etcd-ts/api";
 import type { Entry } from "@etcd-ts/raft";
-import { encodeRevisionKey } from "@etcd-ts/store";
-import { decodeRecord } from "@etcd-ts/store/internal";
-import { isTombstoneKey, readMain } from "@etcd-ts/store/internal/rows";
+import { decodeRecord, encodeRevisionKey } from "@etcd-ts/store";
+import { isTombstoneKey, readMain } from "@etcd-ts/store/rows";
 import type { MemberConfig } from "../config/member-config.js";
 import { tableNames } from "../database.js";
 import { DiskError } from "../env.js";

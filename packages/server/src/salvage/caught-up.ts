@@ -6,7 +6,7 @@
 import { emptyBytes } from "@etcd-ts/api";
 import type { Entry } from "@etcd-ts/raft";
 import { bucketNames } from "@etcd-ts/store";
-import { readMain } from "@etcd-ts/store/internal/rows";
+import { readMain } from "@etcd-ts/store/rows";
 import { tableNames } from "../database.js";
 import { keyTable } from "../storage/checksums/verify-tables.js";
 import type { NamedRows } from "./mended-rows.js";

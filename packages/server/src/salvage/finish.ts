@@ -3,9 +3,8 @@
 import { bytesFromLatin1, emptyBytes, encodeUtf8, latin1FromBytes, messageBytes } from "@etcd-ts/api";
 import { decodeUser, encodeRole, encodeUser, sizeRole, sizeUser } from "@etcd-ts/api/authpb";
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
-import { encodeRevisionKey, leaseRowKey } from "@etcd-ts/store";
-import { decodeRecord, RecordHead } from "@etcd-ts/store/internal";
-import { readMain, readSub, writeUint64 } from "@etcd-ts/store/internal/rows";
+import { decodeRecord, encodeRevisionKey, leaseRowKey, RecordHead } from "@etcd-ts/store";
+import { readMain, readSub, writeUint64 } from "@etcd-ts/store/rows";
 import { keyTable } from "../storage/checksums/verify-tables.js";
 import { keyNamed, type Report } from "./findings.js";
 import { lostPutNamed } from "./key-survey.js";

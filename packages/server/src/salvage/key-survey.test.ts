@@ -1,6 +1,5 @@
 import { crc32c, latin1FromBytes } from "@etcd-ts/api";
-import { encodeRevisionKey } from "@etcd-ts/store";
-import { KeyIndex } from "@etcd-ts/store/internal";
+import { encodeRevisionKey, KeyIndex } from "@etcd-ts/store";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { KeySurvey, lostPutNamed } from "./key-survey.js";
 import { withCrc } from "./testing/requests.js";

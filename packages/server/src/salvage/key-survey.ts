@@ -9,8 +9,8 @@
  */
 
 import { bytesFromLatin1, compareBytes, latin1FromBytes } from "@etcd-ts/api";
-import { decodeRecord, encodeTombstone, KeyIndex, RecordHead, type StoredRecord } from "@etcd-ts/store/internal";
-import { isTombstoneKey, readMain, readSub, writeRevisionKey } from "@etcd-ts/store/internal/rows";
+import { decodeRecord, encodeTombstone, KeyIndex, RecordHead, type StoredRecord } from "@etcd-ts/store";
+import { isTombstoneKey, readMain, readSub, writeRevisionKey } from "@etcd-ts/store/rows";
 import type { Codec } from "../storage/blocks/block.js";
 import { keyNamed, nameCaveat, onlyChecksum, type Report, type SalvageFinding } from "./findings.js";
 import { type Gap, rowChecksum, type StoredRow, withFlipUndone } from "./stored-rows.js";

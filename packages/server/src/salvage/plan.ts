@@ -1,7 +1,7 @@
 /** Finds the databases that a salvage can start from, and the entries that follow each. */
 
 import type { Entry } from "@etcd-ts/raft";
-import { readMain } from "@etcd-ts/store/internal/rows";
+import { readMain } from "@etcd-ts/store/rows";
 import type { MemberConfig } from "../config/member-config.js";
 import { keyTable } from "../storage/checksums/verify-tables.js";
 import { type Candidate, type Directory, refuseStrangers } from "./agreement.js";

@@ -6,7 +6,7 @@
 import { bytesFromLatin1, compareBytes, emptyBytes, latin1FromBytes, limits, messageBytes } from "@etcd-ts/api";
 import { encodeKeyValue, sizeKeyValue } from "@etcd-ts/api/mvccpb";
 import { type BucketName, encodeLeaseRow, encodeRevisionKey, leaseRowKey, MemoryBackend } from "@etcd-ts/store";
-import { tombstoneKeySize, writeRevisionKey } from "@etcd-ts/store/internal/rows";
+import { tombstoneKeySize, writeRevisionKey } from "@etcd-ts/store/rows";
 import { restoreState } from "../bootstrap/restore-state.js";
 import type { MemberState } from "../member/member-parts.js";
 import { BufferedBackend } from "../storage/backend/buffered-backend.js";

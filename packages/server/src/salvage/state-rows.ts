@@ -7,7 +7,7 @@ import { bytesFromLatin1, compareBytes, latin1FromBytes } from "@etcd-ts/api";
 import { decodeRole, decodeUser } from "@etcd-ts/api/authpb";
 import { AlarmType, decodeAlarmMember, decodeMetadata } from "@etcd-ts/api/etcdserverpb";
 import { type BucketName, decodeLeaseRow, leaseRowKey } from "@etcd-ts/store";
-import { readMain, readUint64 } from "@etcd-ts/store/internal/rows";
+import { readMain, readUint64 } from "@etcd-ts/store/rows";
 import { tableNames } from "../database.js";
 import { decodeLongRow } from "../storage/backend/long-rows.js";
 import { nameCaveat, onlyChecksum, type Report, type SalvageFinding } from "./findings.js";

@@ -1,6 +1,6 @@
 /** The limit in bytes for requests that wait outside a fair queue: for a quorum, a token, bcrypt, a lock or an event. */
 
-import { ByteBudget } from "@etcd-ts/grpc/internal";
+import { ByteBudget } from "@etcd-ts/grpc";
 import { keptRequests } from "./limits.js";
 import { schedulerOf } from "./scheduler.js";
 

@@ -1,6 +1,6 @@
 /** The limits of the scheduler and of every queue in which requests wait. docs/reference/limits.md lists them for users. */
 
-import { shares } from "@etcd-ts/grpc/internal";
+import { shares } from "@etcd-ts/grpc";
 
 const mebibyte = 1024 * 1024;
 

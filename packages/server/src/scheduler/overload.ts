@@ -6,8 +6,8 @@
  * Nothing is refused before a call has failed, and a call without a deadline is never refused.
  */
 
+import type { OverloadKind } from "@etcd-ts/api";
 import { errorSpecs } from "@etcd-ts/api";
-import type { OverloadKind } from "@etcd-ts/api/internal";
 import type { Cell } from "../metrics/labelled.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import type { LimitStatus, Refusal } from "../refusal.js";

@@ -6,7 +6,7 @@
  */
 
 import { assert } from "@etcd-ts/api";
-import { TimeBudget } from "@etcd-ts/grpc/internal";
+import { TimeBudget } from "@etcd-ts/grpc";
 import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import { type EarlierQueue, FairQueue, type Flow, memberFlow } from "./fair-queue.js";

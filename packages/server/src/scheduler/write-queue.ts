@@ -6,7 +6,7 @@
  * Sizes are costs in bytes: the request, and an allowance for the time that applying it takes.
  */
 
-import type { TimeBudget } from "@etcd-ts/grpc/internal";
+import type { TimeBudget } from "@etcd-ts/grpc";
 import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import { deadlineExceeded, type Refusal } from "../refusal.js";

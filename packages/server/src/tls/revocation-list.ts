@@ -2,7 +2,7 @@
  * Certificate revocation lists, of which only the serial numbers count, as in etcd: issuer and dates are not looked at.
  */
 
-import { derElements, derValue } from "@etcd-ts/grpc/internal";
+import { derElements, derValue } from "@etcd-ts/grpc";
 
 const derTag = { integer: 0x02, sequence: 0x30 } as const;
 const hexOfByte = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));

@@ -48,7 +48,7 @@ const globalNames = [
 /** Beside these, every module of the server that imports what is loaded on first use, which would take real time. */
 const perProcess =
   /^(backup|ctl)\/|^server\/embed\/(embed|client-ports|client-side|leaderless-ports|resource-rows|waiting-probes)$/;
-const lazyImport = /^import (?!type)[^;]*"@etcd-ts\/backup"|import\("(@etcd-ts\/backup(\/internal)?|prom-client)"\)/m;
+const lazyImport = /^import (?!type)[^;]*"@etcd-ts\/backup"|import\("(@etcd-ts\/backup|prom-client)"\)/m;
 const harmless = /^node:(buffer|crypto|events|path|stream|stream\/promises|url|util)$/;
 const neverLoaded =
   /^(node:|age-encryption$|backup\/s3-store$|ctl\/(diagnostic-transport|fatal-signals|member-http)$|server\/platform\/tracing\/span-exporter$)/;

@@ -1,5 +1,6 @@
 /** One life of `etcd` on a simulated machine: `startMember` as the program runs it, with ports that are not sockets. */
 
+import type { AdminRoute } from "@etcd-ts/grpc";
 import {
   connectInProcess,
   type GrpcServer,
@@ -8,7 +9,6 @@ import {
   type HttpHandler,
   type InProcessConnection,
 } from "@etcd-ts/grpc";
-import type { AdminRoute } from "@etcd-ts/grpc/internal";
 import type { Etcd } from "@etcd-ts/server";
 import { type EnteredMember, enterCluster, type Member, type Network } from "@etcd-ts/server/internal";
 import type { LaunchParts, Node, Running } from "../cluster.js";

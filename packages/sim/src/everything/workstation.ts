@@ -104,7 +104,7 @@ export class Tool {
       modules: {
         ...modules,
         "@etcd-ts/client": { EtcdClient: SimClient, SocketTransport: undefined },
-        "@etcd-ts/grpc/internal": { dial: undefined, httpDialer: undefined },
+        "@etcd-ts/grpc": { dial: undefined, httpDialer: undefined },
         "ctl/diagnostic-transport": { DiagnosticTransport },
         "backup/s3-store": bucket.module(this.env, () => load),
         "ctl/member-http": { getResponse, getText },

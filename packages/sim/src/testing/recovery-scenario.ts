@@ -1,8 +1,7 @@
 /** A scripted cluster that loses its quorum, and an operator who does what `etcdctl recover` does. It checks the promise. */
 
 import assert from "node:assert/strict";
-import { cluster as clusterService, kv } from "@etcd-ts/api";
-import { planRecovery, type RecoveryRequest, type RecoveryResponse } from "@etcd-ts/api/internal";
+import { cluster as clusterService, kv, planRecovery, type RecoveryRequest, type RecoveryResponse } from "@etcd-ts/api";
 import type { Member } from "@etcd-ts/server/internal";
 import { type Node, peerUrlOf } from "../cluster.js";
 import type { Overrides } from "../options.js";

@@ -7,7 +7,7 @@
  */
 
 import { isJsonError } from "@etcd-ts/api";
-import { type JsonValue as JsonTree, parseFirstValue } from "@etcd-ts/api/internal/json";
+import { type JsonValue as JsonTree, parseFirstValue } from "@etcd-ts/api/json";
 
 export type JsonValue = null | boolean | number | bigint | string | readonly JsonValue[] | JsonObject;
 export interface JsonObject {

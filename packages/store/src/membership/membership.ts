@@ -12,8 +12,8 @@
  * Source: server/etcdserver/api/membership/cluster.go, server/storage/schema/membership.go.
  */
 
+import type { RecoveryRecord } from "@etcd-ts/api";
 import { assert, encodeUtf8, limits, type Reason } from "@etcd-ts/api";
-import type { RecoveryRecord } from "@etcd-ts/api/internal";
 import type { Backend } from "../backend.js";
 import { type ConfChange, ConfChangeType, readContext } from "./conf-change.js";
 import { type ConfState, confStateOf } from "./conf-state.js";

@@ -1,4 +1,4 @@
-import { findingsIn, ProgressLog } from "@etcd-ts/api/internal";
+import { findingsIn, ProgressLog } from "@etcd-ts/api";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { getResponse } from "../../member-http.js";
 import { diagnosisText } from "../output.js";

@@ -16,10 +16,10 @@ import {
   scanRangeRequest,
   type TxnRequest,
 } from "@etcd-ts/api/etcdserverpb";
-import { shortened } from "@etcd-ts/cli/internal";
+import { shortened } from "@etcd-ts/cli";
 import type { ServerCall, StatusCode } from "@etcd-ts/grpc";
 import type { Budget, Task } from "@etcd-ts/store";
-import { decodeTxnStart } from "@etcd-ts/store/internal";
+import { decodeTxnStart } from "@etcd-ts/store";
 import type { Authentication } from "../../auth/authentication.js";
 import type { Clock, LineSink } from "../../env.js";
 import type { CallListener, CallRecord } from "./call-listeners.js";

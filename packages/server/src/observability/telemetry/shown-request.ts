@@ -7,7 +7,7 @@
 
 import { decodeUtf8, encodeBase64, enumDescriptors, type FieldDescriptor, messageDescriptors } from "@etcd-ts/api";
 import type { TxnRequest } from "@etcd-ts/api/etcdserverpb";
-import { shortened } from "@etcd-ts/cli/internal";
+import { shortened } from "@etcd-ts/cli";
 import type { Budget, Task } from "@etcd-ts/store";
 
 export type Shown = { readonly [name: string]: ShownValue };

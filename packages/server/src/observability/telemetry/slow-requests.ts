@@ -12,7 +12,7 @@ import { formatDuration } from "@etcd-ts/cli/go-values";
 import type { ServerCall } from "@etcd-ts/grpc";
 import type { Entry } from "@etcd-ts/raft";
 import type { Outcome } from "@etcd-ts/store";
-import { decodeTxnStart } from "@etcd-ts/store/internal";
+import { decodeTxnStart } from "@etcd-ts/store";
 import type { Stages } from "../../consensus/timeline.js";
 import type { Clock, Logger } from "../../env.js";
 import type { MemberMetrics } from "../../metrics/member-metrics.js";

@@ -5,8 +5,7 @@
 
 import { kv, lease, watch } from "@etcd-ts/api";
 import type { Compare, LeaseGrantRequest, RangeRequest, RequestOp, WatchRequest } from "@etcd-ts/api/etcdserverpb";
-import { isReadOnlyTxn } from "@etcd-ts/store";
-import { decodeTxnStart } from "@etcd-ts/store/internal";
+import { decodeTxnStart, isReadOnlyTxn } from "@etcd-ts/store";
 import { keyText } from "./shown-request.js";
 import type { Attributes } from "./span.js";
 

@@ -7,7 +7,7 @@ import { type AnyMethod, bytesFromLatin1, encodeUtf8, keyPrefix, kv, latin1FromB
 import type { TxnRequest } from "@etcd-ts/api/etcdserverpb";
 import type { SlowRequest, TopResponse } from "@etcd-ts/api/loadpb";
 import type { ServerCall, StatusCode } from "@etcd-ts/grpc";
-import { decodeTxnStart } from "@etcd-ts/store/internal";
+import { decodeTxnStart } from "@etcd-ts/store";
 import { type Authentication, clientName } from "../../auth/authentication.js";
 import type { Clock } from "../../env.js";
 import type { CallListener, CallRecord } from "../telemetry/call-listeners.js";

@@ -6,7 +6,7 @@
  * More are started while calls wait for a slow disk, and end when they are no longer used.
  */
 
-import { clearTimeout, setTimeout } from "@etcd-ts/grpc/internal";
+import { clearTimeout, setTimeout } from "@etcd-ts/grpc";
 import { hasRoomForThread } from "../lmdb/lmdb-map-size.js";
 import { type Call, FileThread, type Job, type SyncTimes, type Write } from "./file-thread.js";
 

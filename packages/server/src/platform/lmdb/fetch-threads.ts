@@ -6,7 +6,7 @@
 import { setImmediate } from "node:timers";
 import type { Worker } from "node:worker_threads";
 import { latin1FromBytes } from "@etcd-ts/api";
-import { clearTimeout, setTimeout } from "@etcd-ts/grpc/internal";
+import { clearTimeout, setTimeout } from "@etcd-ts/grpc";
 import { workerFile } from "../bundled-file.js";
 import { startWorker } from "../start-worker.js";
 

@@ -7,7 +7,7 @@
 import fs from "node:fs";
 import { open } from "node:fs/promises";
 import { freemem } from "node:os";
-import { setTimeout } from "@etcd-ts/grpc/internal";
+import { setTimeout } from "@etcd-ts/grpc";
 import { backgroundPauseMs } from "../../scheduler/background-pause.js";
 import { memoryBytes } from "../memory/host.js";
 import { cpuShortage } from "../process/cpu-shortage.js";

@@ -4,7 +4,7 @@
  * Source: etcd client/pkg/logutil/zap.go.
  */
 
-import { printable, shortened, withoutSecrets } from "@etcd-ts/cli/internal";
+import { printable, shortened, withoutSecrets } from "@etcd-ts/cli";
 import { pino } from "pino";
 import type { LogFields, LogLevel } from "../../env.js";
 

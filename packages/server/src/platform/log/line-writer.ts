@@ -3,8 +3,8 @@
  * that exceed the limit while it is behind, are dropped and counted, and a line says how many once it accepts lines again.
  */
 
-import { escapeControls } from "@etcd-ts/cli/internal";
-import { clearTimeout, setTimeout } from "@etcd-ts/grpc/internal";
+import { escapeControls } from "@etcd-ts/cli";
+import { clearTimeout, setTimeout } from "@etcd-ts/grpc";
 import type { LineSink } from "../../env.js";
 import { flushMsMax, unflushedWriters } from "./exit.js";
 import { lineFeed, type Outcome, type Output } from "./output.js";

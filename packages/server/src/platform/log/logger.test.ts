@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { secretsIn } from "@etcd-ts/cli/internal";
+import { secretsIn } from "@etcd-ts/cli";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { DirectOutput } from "./direct-output.js";
 import { lineFormat } from "./line-format.js";

@@ -1,5 +1,5 @@
 import { getHeapStatistics } from "node:v8";
-import { nodeChunkPool } from "@etcd-ts/grpc/internal";
+import { nodeChunkPool } from "@etcd-ts/grpc";
 import { expect, test } from "vitest";
 import { GarbageLimit, v8Heap } from "./garbage-limit.js";
 

@@ -5,7 +5,7 @@
 
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { nodeChunkPool, setTimeout } from "@etcd-ts/grpc/internal";
+import { nodeChunkPool, setTimeout } from "@etcd-ts/grpc";
 import { setV8Flags } from "./v8-flags.js";
 
 const mebibyte = 1 << 20;

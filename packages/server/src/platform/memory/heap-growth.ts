@@ -6,7 +6,7 @@
 import { availableParallelism } from "node:os";
 import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics } from "node:v8";
-import { setTimeout } from "@etcd-ts/grpc/internal";
+import { setTimeout } from "@etcd-ts/grpc";
 import { cpuShortage } from "../process/cpu-shortage.js";
 import type { Heap } from "./garbage-limit.js";
 import { setV8Flags, v8Major } from "./v8-flags.js";

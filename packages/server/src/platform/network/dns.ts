@@ -1,4 +1,4 @@
-import { systemResolver } from "@etcd-ts/grpc/internal";
+import { systemResolver } from "@etcd-ts/grpc";
 import type { Dns } from "../../env.js";
 
 /** The hosts file and the name servers of this machine. A lookup does not keep the process alive. */

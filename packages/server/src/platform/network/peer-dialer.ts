@@ -1,7 +1,7 @@
 /** Opens a connection to a peer's URL, for a stream or for the pool. */
 
 import type { OnReadOpts, Socket } from "node:net";
-import { clearTimeout, type DialTls, dial, setImmediate, setTimeout, ZonedUrl } from "@etcd-ts/grpc/internal";
+import { clearTimeout, type DialTls, dial, setImmediate, setTimeout, ZonedUrl } from "@etcd-ts/grpc";
 
 /** The URL of a unix socket has no place for a path: it ends where what the peer protocol asks for begins. */
 const socketUrl = /^(unixs?):(?:\/\/)?(.+)(\/(?:raft|members|version|leases|downgrade)(?:[/?].*)?)$/;

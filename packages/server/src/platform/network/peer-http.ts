@@ -8,13 +8,17 @@ import type { Socket } from "node:net";
 import type { TlsOptions } from "node:tls";
 import {
   type BoundPort,
+  canonicalAddress,
+  type DialTls,
   enableKeepAlive,
   type LimitName,
   serializePipelined,
+  setLongTimeout,
   TlsAcceptor,
   type TlsGuard,
+  timerDelayMaxMs,
+  ZonedUrl,
 } from "@etcd-ts/grpc";
-import { canonicalAddress, type DialTls, setLongTimeout, timerDelayMaxMs, ZonedUrl } from "@etcd-ts/grpc/internal";
 import { parseUrl } from "@etcd-ts/store";
 import type { Listener, Network, PeerStream, PostRequest, ServedBody, ServedRequest } from "../../env.js";
 import type { ClientLimit } from "../../refusal.js";

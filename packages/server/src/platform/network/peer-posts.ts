@@ -2,7 +2,7 @@
 
 import type { Socket } from "node:net";
 import { performance } from "node:perf_hooks";
-import { type DialTls, wasChainRefused, wasChainRefusedByAlert, ZonedUrl } from "@etcd-ts/grpc/internal";
+import { type DialTls, wasChainRefused, wasChainRefusedByAlert, ZonedUrl } from "@etcd-ts/grpc";
 import type { PostRequest, PostResponse } from "../../env.js";
 import { nodeClock } from "../clock.js";
 import { ConnectionPool } from "./connection-pool.js";

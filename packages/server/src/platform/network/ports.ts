@@ -5,8 +5,15 @@
 
 import { lstat, unlink } from "node:fs/promises";
 import { connect } from "node:net";
-import { BoundPort, type BoundPortOptions, type PortService } from "@etcd-ts/grpc";
-import { bindHost, canonicalAddress, isUnspecified, joinHostPort } from "@etcd-ts/grpc/internal";
+import {
+  BoundPort,
+  type BoundPortOptions,
+  bindHost,
+  canonicalAddress,
+  isUnspecified,
+  joinHostPort,
+  type PortService,
+} from "@etcd-ts/grpc";
 import type { MemberUrl } from "@etcd-ts/store";
 import type { MemberConfig } from "../../config/member-config.js";
 

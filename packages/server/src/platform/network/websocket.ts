@@ -2,7 +2,7 @@
 
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
-import type { Uploader } from "@etcd-ts/grpc/internal";
+import type { Uploader } from "@etcd-ts/grpc";
 import type { WebSocket, WebSocketServer } from "ws";
 import type { GatewayBudget } from "../../http/gateway-backlog.js";
 import type { AcceptWebSocket, WebSocketListener, WebSocketPort } from "../../http/websocket.js";

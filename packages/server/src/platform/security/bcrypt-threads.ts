@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { createRequire } from "node:module";
 import { Worker } from "node:worker_threads";
 import { decodeUtf8, latin1FromBytes } from "@etcd-ts/api";
-import { clearTimeout, setTimeout } from "@etcd-ts/grpc/internal";
+import { clearTimeout, setTimeout } from "@etcd-ts/grpc";
 import { workerOptions } from "../start-worker.js";
 
 export type BcryptLibrary = "@node-rs/bcrypt" | "bcryptjs";

@@ -8,7 +8,7 @@
 
 import { createSign, generateKeyPairSync, randomBytes, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
-import { canonicalAddress } from "@etcd-ts/grpc/internal";
+import { canonicalAddress } from "@etcd-ts/grpc";
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
 import * as x509 from "@peculiar/asn1-x509";
 

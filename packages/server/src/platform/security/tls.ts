@@ -19,7 +19,7 @@ import {
   revokedSerial,
   type TlsAlert,
   TrustStore,
-} from "@etcd-ts/grpc/internal";
+} from "@etcd-ts/grpc";
 import type { MemberConfig, TlsFiles, TlsVersion } from "../../config/member-config.js";
 import type { Env } from "../../env.js";
 import { disallowed, misplaced, revoked, type ShownCertificate } from "../../tls/certificate-rules.js";

@@ -1,4 +1,4 @@
-import { validitiesOf } from "@etcd-ts/grpc/internal";
+import { validitiesOf } from "@etcd-ts/grpc";
 import { expect, test } from "vitest";
 import { issueCertificate } from "./issue-certificate.js";
 

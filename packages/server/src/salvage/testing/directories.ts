@@ -10,8 +10,8 @@ import {
 import { encodeConfChange, sizeConfChange } from "@etcd-ts/api/raftpb";
 import { ImageFile } from "@etcd-ts/bbolt";
 import { type Entry, EntryType, emptyConfState } from "@etcd-ts/raft";
-import { decodeRecord } from "@etcd-ts/store/internal";
-import { isTombstoneKey } from "@etcd-ts/store/internal/rows";
+import { decodeRecord } from "@etcd-ts/store";
+import { isTombstoneKey } from "@etcd-ts/store/rows";
 import { restoreState } from "../../bootstrap/restore-state.js";
 import { configFromFlags } from "../../config/load-config.js";
 import type { MemberConfig } from "../../config/member-config.js";

@@ -1,5 +1,5 @@
 import type { BucketName } from "@etcd-ts/store";
-import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
+import { writeRevisionKey } from "@etcd-ts/store/rows";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { tableNames } from "../../database.js";

@@ -19,9 +19,8 @@
  */
 
 import { assert, bytesFromLatin1, compareBytes, latin1FromBytes } from "@etcd-ts/api";
-import type { Backend, BucketName, RecordVisitor, RowVisitor } from "@etcd-ts/store";
-import type { Fetches } from "@etcd-ts/store/internal";
-import { isTombstoneKey, readMain, readSub, writeRevisionKey } from "@etcd-ts/store/internal/rows";
+import type { Backend, BucketName, Fetches, RecordVisitor, RowVisitor } from "@etcd-ts/store";
+import { isTombstoneKey, readMain, readSub, writeRevisionKey } from "@etcd-ts/store/rows";
 import { type Committed, type Database, type DatabaseSize, type PinnedDatabase, tableNames } from "../../database.js";
 import type { Clock, Digest, Timer } from "../../env.js";
 import { readUint64, writeUint64 } from "../../uint64.js";

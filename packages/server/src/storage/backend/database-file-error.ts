@@ -1,4 +1,4 @@
-import { repairFirst } from "@etcd-ts/api/internal";
+import { repairFirst } from "@etcd-ts/api";
 import { replaceOrRestore, withAdvice } from "../recovery-advice.js";
 
 /** The file of a database is missing or damaged, and was not opened. */

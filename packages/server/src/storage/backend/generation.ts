@@ -8,7 +8,7 @@
  */
 
 import { latin1FromBytes } from "@etcd-ts/api";
-import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
+import { writeRevisionKey } from "@etcd-ts/store/rows";
 import type { Batch } from "../../database.js";
 import { type BatchPlace, BatchWriter, batchStart } from "./batch.js";
 import { BufferPool } from "./buffer-pool.js";

@@ -1,6 +1,6 @@
 /** A live database that is moved while transactions go on: both sides end alike, and a failure leaves the old one. */
 
-import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
+import { writeRevisionKey } from "@etcd-ts/store/rows";
 import { expect, test, vi } from "vitest";
 import { type Batch, type Database, type DatabaseSize, tableNames } from "../../database.js";
 import { MemoryDatabase } from "../memory/memory-database.js";

@@ -6,7 +6,7 @@
  * both fetch, neither gets all threads: apply does not wait for a batch of reads, and writes cannot starve the reads.
  */
 
-import type { RowReader } from "@etcd-ts/store/internal";
+import type { RowReader } from "@etcd-ts/store";
 import { FairQueue, memberFlow } from "../../scheduler/fair-queue.js";
 import { quantumMs } from "../../scheduler/limits.js";
 import { blockKey, blocksTable } from "./root.js";

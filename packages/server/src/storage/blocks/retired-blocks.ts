@@ -9,7 +9,7 @@
  */
 
 import { crc32c } from "@etcd-ts/api";
-import { readUint64 } from "@etcd-ts/store/internal/rows";
+import { readUint64 } from "@etcd-ts/store/rows";
 import type { DatabaseRowVisitor } from "../../database.js";
 import type { BatchWriter } from "../backend/batch.js";
 import { BlockDamage } from "./block.js";

@@ -10,7 +10,7 @@
  */
 
 import { assert, bytesFromLatin1, crc32c, emptyBytes } from "@etcd-ts/api";
-import { writeUint64 } from "@etcd-ts/store/internal/rows";
+import { writeUint64 } from "@etcd-ts/store/rows";
 import { BlockDamage } from "./block.js";
 import { int32At, setInt32, setUint48, uint48At } from "./fields.js";
 import { decodeReference, encodeReference, type Reference } from "./reference.js";

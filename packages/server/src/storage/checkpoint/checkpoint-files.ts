@@ -9,7 +9,7 @@
  */
 
 import { bytesFromLatin1, emptyBytes } from "@etcd-ts/api";
-import { readUint64, writeUint64 } from "@etcd-ts/store/internal/rows";
+import { readUint64, writeUint64 } from "@etcd-ts/store/rows";
 import type { Digest, Disk, DiskFile } from "../../env.js";
 import { currentDatabase } from "../backend/directory.js";
 

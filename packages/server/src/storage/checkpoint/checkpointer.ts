@@ -9,7 +9,7 @@
  */
 
 import type { Backend, Mvcc, StateMachine } from "@etcd-ts/store";
-import { type ChangeLog, compactedRevisionOf } from "@etcd-ts/store/internal";
+import { type ChangeLog, compactedRevisionOf } from "@etcd-ts/store";
 import type { Env } from "../../env.js";
 import type { BufferedBackend } from "../backend/buffered-backend.js";
 import {

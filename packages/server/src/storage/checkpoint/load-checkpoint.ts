@@ -1,7 +1,6 @@
 /** Reads the index checkpoint at a start. It changes no file. A checkpoint that cannot be used costs a scan of all rows. */
 
-import { type Backend, type RestoringIndex, readApplied } from "@etcd-ts/store";
-import { CheckpointLoader, type KeyIndex } from "@etcd-ts/store/internal";
+import { type Backend, CheckpointLoader, type KeyIndex, type RestoringIndex, readApplied } from "@etcd-ts/store";
 import type { Env } from "../../env.js";
 import { isDamage } from "../checksums/damage.js";
 import {

@@ -1,6 +1,6 @@
 import { bytesFromLatin1, crc32c, emptyBytes, latin1FromBytes } from "@etcd-ts/api";
-import type { RowTable } from "@etcd-ts/store/internal/rows";
-import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
+import type { RowTable } from "@etcd-ts/store/rows";
+import { writeRevisionKey } from "@etcd-ts/store/rows";
 import { describe, expect, test } from "vitest";
 import { type Batch, checksumsTable, type Database, tableNames } from "../../database.js";
 import { BatchWriter } from "../backend/batch.js";

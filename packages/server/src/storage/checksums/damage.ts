@@ -1,7 +1,7 @@
 /** The error for a database whose rows are not those that were written to it. */
 
-import { damageAdvice } from "@etcd-ts/api/internal";
-import { readMain, readSub } from "@etcd-ts/store/internal/rows";
+import { damageAdvice } from "@etcd-ts/api";
+import { readMain, readSub } from "@etcd-ts/store/rows";
 import { type DatabaseDamage, tableNames } from "../../database.js";
 import { withAdvice } from "../recovery-advice.js";
 

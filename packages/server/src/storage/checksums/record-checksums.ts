@@ -7,7 +7,7 @@
  */
 
 import { assert, compareBytes } from "@etcd-ts/api";
-import { readUint64, revisionKeySize, tombstoneKeySize, writeRevisionKey } from "@etcd-ts/store/internal/rows";
+import { readUint64, revisionKeySize, tombstoneKeySize, writeRevisionKey } from "@etcd-ts/store/rows";
 import type { Expected, RowChecksums, ScanCheck } from "./row-checksums.js";
 
 const settled = 0;

@@ -17,7 +17,7 @@
  */
 
 import { assert, crc32c } from "@etcd-ts/api";
-import { readUint64, writeUint64 } from "@etcd-ts/store/internal/rows";
+import { readUint64, writeUint64 } from "@etcd-ts/store/rows";
 import { type Database, type DatabaseIntegrity, type RowDigest, tableNames } from "../../database.js";
 
 export class TableDigest {

@@ -1,6 +1,6 @@
 /** The database in memory does what the backend above it relies on. */
 
-import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
+import { writeRevisionKey } from "@etcd-ts/store/rows";
 import { backendContract } from "@etcd-ts/store/testing";
 import { expect, test } from "vitest";
 import { type Batch, tableNames } from "../../database.js";

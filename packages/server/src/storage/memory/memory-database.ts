@@ -4,7 +4,7 @@
  */
 
 import { assert } from "@etcd-ts/api";
-import { PlainTable, RecordTable } from "@etcd-ts/store/internal/rows";
+import { PlainTable, RecordTable } from "@etcd-ts/store/rows";
 import {
   type Batch,
   type Database,

@@ -1,7 +1,7 @@
 /** The numbered tables of a database in memory: that of `--memory`, of the simulator, and of tests. */
 
 import { assert } from "@etcd-ts/api";
-import { PlainTable, type RowTable } from "@etcd-ts/store/internal/rows";
+import { PlainTable, type RowTable } from "@etcd-ts/store/rows";
 import { type Batch, type DatabaseRowVisitor, type PinnedDatabase, storedTableNames } from "../../database.js";
 import { forEachOperation } from "../backend/batch.js";
 

@@ -1,8 +1,7 @@
 /** Computes the hash of a compaction from the roots before and after it, so that no removal of history waits for it. */
 
-import type { Budget, Task } from "@etcd-ts/store";
-import type { DetachedHash, HeldState } from "@etcd-ts/store/internal";
-import { isTombstoneKey, readMain, readSub, revisionKeySize, writeRevisionKey } from "@etcd-ts/store/internal/rows";
+import type { Budget, DetachedHash, HeldState, Task } from "@etcd-ts/store";
+import { isTombstoneKey, readMain, readSub, revisionKeySize, writeRevisionKey } from "@etcd-ts/store/rows";
 import { type PinnedDatabase, tableNames } from "../../database.js";
 import type { Clock, Logger } from "../../env.js";
 import { backgroundPauseMs } from "../../scheduler/background-pause.js";

@@ -1,7 +1,7 @@
 /** A pinned database whose keys are compared with the key index, the first time that their table is read. */
 
 import type { Mvcc } from "@etcd-ts/store";
-import { isTombstoneKey, readMain, readSub } from "@etcd-ts/store/internal/rows";
+import { isTombstoneKey, readMain, readSub } from "@etcd-ts/store/rows";
 import { type PinnedDatabase, type TableCheck, tableNames } from "../../database.js";
 import type { Clock } from "../../env.js";
 import { unitSlices, whenDone } from "../../scheduler/slices.js";

@@ -12,7 +12,7 @@
 import { assert, bytesFromLatin1, decodeUtf8, emptyBytes } from "@etcd-ts/api";
 import { type ImageLayout, layOutImage, writeImage } from "@etcd-ts/bbolt";
 import { type ConfState, confStateOf, type Member, memberFromJson, parseExact } from "@etcd-ts/store";
-import { readUint64 } from "@etcd-ts/store/internal/rows";
+import { readUint64 } from "@etcd-ts/store/rows";
 import type { PinnedDatabase } from "../../database.js";
 import type { Clock } from "../../env.js";
 import { Slices } from "../../scheduler/slices.js";

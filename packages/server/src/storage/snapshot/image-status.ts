@@ -4,7 +4,7 @@ import { decodeUtf8, latin1FromBytes } from "@etcd-ts/api";
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import type { ImageReader, Row } from "@etcd-ts/bbolt";
 import { type LeaseAttachments, MemoryBackend, Mvcc } from "@etcd-ts/store";
-import { isTombstoneKey, readMain, readSub } from "@etcd-ts/store/internal/rows";
+import { isTombstoneKey, readMain, readSub } from "@etcd-ts/store/rows";
 import type { Digest } from "../../env.js";
 import { type LoadableImage, openImage } from "./import-image.js";
 

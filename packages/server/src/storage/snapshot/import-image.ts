@@ -14,7 +14,7 @@ import {
   revisionKeySize,
   tombstoneKeySize,
   writeRevisionKey,
-} from "@etcd-ts/store/internal/rows";
+} from "@etcd-ts/store/rows";
 import { type Database, tableNames } from "../../database.js";
 import type { Clock, Digest } from "../../env.js";
 import { Slices, unitSlices, whenDone } from "../../scheduler/slices.js";

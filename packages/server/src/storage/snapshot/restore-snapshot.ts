@@ -8,8 +8,14 @@
 
 import { bytesFromLatin1, emptyBytes, encodeUtf8, messageBytes } from "@etcd-ts/api";
 import { encodeConfChange, sizeConfChange } from "@etcd-ts/api/raftpb";
-import { eachRow, type FoundRestorePoint, findRestorePoint, Repository, type RepositoryOptions } from "@etcd-ts/backup";
-import { bumpForRestore } from "@etcd-ts/backup/internal";
+import {
+  bumpForRestore,
+  eachRow,
+  type FoundRestorePoint,
+  findRestorePoint,
+  Repository,
+  type RepositoryOptions,
+} from "@etcd-ts/backup";
 import { ImageFile } from "@etcd-ts/bbolt";
 import { type Entry, EntryType } from "@etcd-ts/raft";
 import {
@@ -20,7 +26,7 @@ import {
   stringifyConfState,
   stringifyMember,
 } from "@etcd-ts/store";
-import { readMain, writeUint64 } from "@etcd-ts/store/internal/rows";
+import { readMain, writeUint64 } from "@etcd-ts/store/rows";
 import { BootstrapError } from "../../config/bootstrap-error.js";
 import { checkedInitialCluster, type NewCluster, newCluster } from "../../config/initial-cluster.js";
 import { type Database, tableNames } from "../../database.js";

@@ -4,7 +4,7 @@ import { startWorker } from "../../start-worker.js";
 import { FetchThreads } from "../fetch-threads.js";
 
 vi.mock("../../start-worker.js");
-vi.mock("@etcd-ts/grpc/internal", () => ({
+vi.mock("@etcd-ts/grpc", () => ({
   setTimeout: (callback, ms) => setTimeout(callback, ms),
   clearTimeout: (timer) => clearTimeout(timer),
 }));

@@ -2,7 +2,7 @@
 
 import { bytesFromLatin1, crc32c, emptyBytes, latin1FromBytes } from "@etcd-ts/api";
 import { RestoringIndex } from "@etcd-ts/store";
-import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
+import { writeRevisionKey } from "@etcd-ts/store/rows";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { tableNames } from "../../../database.js";
 import { nodeClock as clock } from "../../../platform/clock.js";
