@@ -14,8 +14,7 @@ async function start(flags = {}) {
 
 test.each(["/metrics", "/console/"])("a request for %s that finds its queue full is reported", async (path) => {
   const { etcd, log } = await start({ "enable-console": true });
-  for (const queue of Object.values(etcd.member.share.scheduler.queues))
-    vi.spyOn(queue, "rejects").mockReturnValue(true);
+  for (const queue of Object.values(etcd.member.scheduler.queues)) vi.spyOn(queue, "rejects").mockReturnValue(true);
   const response = await fetch(`${etcd.clientUrls[0]}${path}`);
   await response.text();
   expect([429, 503]).toContain(response.status);

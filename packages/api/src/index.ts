@@ -3,22 +3,14 @@
  * Messages are in a module for each proto package, e.g. `@etcd-ts/api/etcdserverpb`.
  */
 
-export { AssertionError, assert } from "./assert.js";
+export { assert } from "./assert.js";
 export { type Base64Writer, decodeBase64, encodeBase64, writeBase64 } from "./base64.js";
 export { brand } from "./brand.js";
-export {
-  bytesFromLatin1,
-  compareBytes,
-  concatBytes,
-  equalBytes,
-  latin1FromBytes,
-  writeLatin1,
-} from "./bytes.js";
+export { bytesFromLatin1, compareBytes, concatBytes, equalBytes, latin1FromBytes, writeLatin1 } from "./bytes.js";
 export { crc32c } from "./crc32c.js";
-export { DecodeError, type DecodeErrorCode, isDecodeError } from "./decode-error.js";
+export { DecodeError, isDecodeError } from "./decode-error.js";
 export { decodeForLog, type LoggableRequest } from "./decode-for-log.js";
-export { fromJson, isEmptyRange, isFromKey, type KeyRange, keyRange, rangeContains } from "./deprecated.js";
-export type { EnumDescriptor, FieldDescriptor, FieldKind, MessageDescriptor } from "./descriptor.js";
+export type { FieldDescriptor } from "./descriptor.js";
 export {
   type Alarm,
   type AutoMembershipView,
@@ -27,7 +19,6 @@ export {
   type ClusterMember,
   type ClusterReport,
   type ClusterState,
-  type Figures,
   type JoinMismatch,
   type LastHour,
   type LogView,
@@ -67,7 +58,6 @@ export {
   isSevere,
   quorumOf,
   replicaLagSecondsMax,
-  type SevereKind,
   syncSecondsMax,
 } from "./diagnosis/findings.js";
 export { formatDate, formatId, formatMoment } from "./diagnosis/format.js";
@@ -138,16 +128,13 @@ export {
   lastLeaderOf,
   leaderOf,
   nameOfId,
-  witnessesOf,
 } from "./diagnosis/topology.js";
-export { type DiagnosisWords, diagnosisWords } from "./diagnosis/words.js";
+export { diagnosisWords } from "./diagnosis/words.js";
 export {
-  type ErrorSpec,
   EtcdError,
   errorSpecs,
   etcdError,
   isEtcdError,
-  isRetryable,
   type Outcome,
   quotaOfMessage,
   type Reason,
@@ -172,23 +159,15 @@ export {
   scanInternalRequest,
   sizeInternalRequest,
 } from "./internal-raft-request.js";
-export { type JsonCodec, type JsonStyle, toJson } from "./json.js";
-export { type JsonMember, type JsonValue, jsonDepthMax, parseJson } from "./json-parser.js";
+export { type JsonCodec, toJson } from "./json.js";
 export { JsonReader } from "./json-reader.js";
-export { isJsonError, JsonError } from "./json-scanner.js";
+export { isJsonError, JsonScanner, type JsonToken } from "./json-scanner.js";
 export { JsonStream, jsonStepBytes } from "./json-stream.js";
 export { keyPrefix, prefixAbove } from "./key-prefix.js";
-export {
-  isSingleKey,
-  type Latin1Range,
-  latin1Range,
-  nextKey,
-  prefixRangeEnd,
-  zeroByte,
-} from "./key-range.js";
+export { isSingleKey, type Latin1Range, latin1Range, nextKey, prefixRangeEnd, zeroByte } from "./key-range.js";
 export * as limits from "./limits.js";
 export { messageBytes } from "./message-bytes.js";
-export type { AnyMessageCodec, AnyMethod, MessageCodec, Method } from "./method.js";
+export type { AnyMethod, MessageCodec, Method } from "./method.js";
 export {
   type PrefixQuotaRule,
   type QuotaRule,
@@ -216,7 +195,7 @@ export {
   space,
   watch,
 } from "./services.js";
-export { decodeUtf8, encodeUtf8, sizeUtf8, writeUtf8 } from "./utf8.js";
+export { decodeUtf8, encodeUtf8 } from "./utf8.js";
 export { isV2MetadataRequest } from "./v2-request.js";
 export { emptyBytes, nestingDepthMax, wasCanonical } from "./wire-reader.js";
 export {

@@ -58,15 +58,3 @@ export const maxLeaseTtlSeconds: number = 9_000_000_000;
 /** `--auth-token-ttl`, seconds, and `--bcrypt-cost`. */
 export const authTokenTtlSeconds: number = 300;
 export const bcryptCost: number = 10;
-
-/** @deprecated The server keeps this limit to itself. Bytes of the database in one message of Maintenance.Snapshot. */
-export const snapshotChunkBytes: number = 32 * 1024;
-
-/** @deprecated The server keeps this limit to itself. Bytes of a message on a peer stream. */
-export const peerMessageBytesMax: number = 512 * 1024 * 1024;
-
-/** @deprecated The server keeps this limit to itself. Bytes of the envelope of a snapshot. */
-export const snapshotEnvelopeBytesMax: number = 64 * 1024 * 1024;
-
-/** @deprecated The server keeps this limit to itself. Bytes of a lease request that a follower forwards. */
-export const leaseRequestBytesMax: number = 64 * 1024;

@@ -43,7 +43,7 @@ export interface FileContent {
   stream(signal?: CancelSignal): AsyncIterable<Uint8Array>;
   /** Returns the path of a copy in clear, which is made once. */
   localPath(signal?: CancelSignal): Promise<string>;
-  /** @internal Works like `localPath`, but the copy may be encrypted (scratch.ts). */
+  /** Works like `localPath`, but the copy may be encrypted (scratch.ts). */
   scratchPath?(signal?: CancelSignal): Promise<string>;
 }
 

@@ -66,7 +66,6 @@ export interface RunResult {
   readonly revision: number;
   /** Whether the backup began a history beside others. */
   readonly isNewHistory: boolean;
-  /** @internal */
   readonly unproven?: Beginning["unproven"];
   /** Whether the member confirmed the hash of the backup's keys. If not, only the snapshot's checksum was verified. */
   readonly isCompared: boolean;

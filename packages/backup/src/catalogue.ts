@@ -40,7 +40,7 @@ export interface History {
   readonly gaps: readonly Gap[];
   /** The history that this one comes from by a restore, a forced start or lost proof. */
   readonly predecessor?: string | undefined;
-  /** @internal Whether the store has the object that says that it has taken its predecessor's place. */
+  /** Whether the store has the object that says that it has taken its predecessor's place. */
   readonly hasSucceeded?: boolean | undefined;
   /** Digests of the recipients that continuous backup encrypted the last full backup to. Several only after an interruption. */
   readonly recipientIds?: readonly string[] | undefined;

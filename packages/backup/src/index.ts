@@ -3,9 +3,7 @@
  * theirs back as the rows of a database.
  */
 
-export type { StatePart } from "@etcd-ts/store";
-export type { BackupFile, FileContent, FileOrigin } from "./backup-file.js";
-export { type Chain, chainsIn, type Gap, type History, historiesIn, lastRevision } from "./catalogue.js";
+export { chainsIn, type Gap, type History, historiesIn, lastRevision } from "./catalogue.js";
 export { ContinuousBackup } from "./continuous/continuous-backup.js";
 export type { ContinuousListener, ContinuousOptions } from "./continuous/options.js";
 export { bufferDefault } from "./continuous/options.js";
@@ -14,25 +12,12 @@ export { type Presence, presenceAfter } from "./current/presence.js";
 export { setCurrentHistory } from "./current/write-record.js";
 export { BackupError, OtherHistoryError } from "./error.js";
 export { isolateDirectory } from "./files.js";
-export { type FoundingBackup, type FoundingChoice, findFoundingBackup } from "./founding.js";
-export {
-  type HistoryReport,
-  type InspectOptions,
-  listBackups,
-  type RestorableRange,
-  verifyBackups,
-} from "./inspect.js";
+export { findFoundingBackup } from "./founding.js";
+export { type HistoryReport, listBackups, type RestorableRange, verifyBackups } from "./inspect.js";
 export { candidatesText } from "./moment-at-time.js";
-export { directoryAt, MissingObjectError, type ObjectStore, type StoredObject, storeDigestOf } from "./object-store.js";
-export {
-  applyPrefixRestore,
-  type KeyAction,
-  type PlannedKey,
-  type PrefixOptions,
-  type PrefixPlan,
-  planPrefixRestore,
-} from "./prefix-restore.js";
-export { type ReceiveOptions, receiveSnapshot } from "./receive-snapshot.js";
+export { directoryAt, MissingObjectError, type ObjectStore, storeDigestOf } from "./object-store.js";
+export { applyPrefixRestore, type KeyAction, type PrefixPlan, planPrefixRestore } from "./prefix-restore.js";
+export { receiveSnapshot } from "./receive-snapshot.js";
 export { type Backups, Repository, type RepositoryOptions } from "./repository.js";
 export {
   eachRow,
@@ -44,6 +29,5 @@ export {
 } from "./restoring.js";
 export { bumpForRestore } from "./revision-bump.js";
 export { removeAllScratch } from "./scratch.js";
-export type { BackupSource } from "./source-member.js";
 export { type BackupOptions, type BackupReport, CopyError, type TakenBackup, takeBackup } from "./take-backup.js";
-export type { NewHistoryPolicy, Provenance } from "./writer.js";
+export type { Provenance } from "./writer.js";

@@ -33,11 +33,11 @@ import { createFile, makeScratch, removeScratch } from "./scratch.js";
 export interface RepositoryOptions extends EncodingOptions {
   /** Where the scratch directory is made. Default: the system's directory for temporary files. */
   readonly scratchParent?: string | undefined;
-  /** @internal Whether other programs must not see the scratch files (unnamed-files.ts). */
+  /** Whether other programs must not see the scratch files (unnamed-files.ts). */
   readonly hasUnnamedScratch?: boolean | undefined;
   /** The number of milliseconds that a connection to the store may be silent. Default: 10 seconds. */
   readonly timeoutMs?: number | undefined;
-  /** @internal How much of a file an upload to S3 holds in memory. It is kept between 5 MiB and the default of 16 MiB. */
+  /** How much of a file an upload to S3 holds in memory. It is kept between 5 MiB and the default of 16 MiB. */
   readonly partBytes?: number | undefined;
   /** Stored bytes that have been downloaded, and all that are known to be needed. */
   readonly onDownload?: ((sizeBytes: number, totalBytes: number) => void) | undefined;
@@ -61,7 +61,6 @@ const digestsMax = 10_000;
 
 export class Repository {
   readonly store: ObjectStore;
-  /** @internal */
   readonly proofKeys: ProofKeys;
   readonly #encoding: Encoding;
   readonly #options: RepositoryOptions;
@@ -115,7 +114,6 @@ export class Repository {
     return (await this.listing(signal)).histories;
   }
 
-  /** @internal */
   async listing(signal?: CancelSignal): Promise<Listing> {
     const objects = await this.store.list(signal);
     const notes = notesIn(objects.map(({ name }) => name));
@@ -139,12 +137,12 @@ export class Repository {
     return { ...notes, histories };
   }
 
-  /** @internal Whether an identity file decrypts the new files. */
+  /** Whether an identity file decrypts the new files. */
   isReadableWith(identityFile: string): Promise<boolean> {
     return this.#encoding.isReadableWith(identityFile);
   }
 
-  /** @internal A digest of the recipients, which the store shows too. It is empty without encryption. */
+  /** A digest of the recipients, which the store shows too. It is empty without encryption. */
   get recipientId(): string {
     return this.#encoding.recipientId ?? "";
   }
@@ -155,7 +153,7 @@ export class Repository {
   }
 
   /**
-   * @internal Works like `upload` for a full backup and its state file, which both get the proof. Returns the stored
+   * Works like `upload` for a full backup and its state file, which both get the proof. Returns the stored
    * full backup.
    */
   async uploadFull(full: NamedFile, state: NamedFile, signal?: CancelSignal): Promise<NamedFile> {
@@ -166,23 +164,23 @@ export class Repository {
     return stored;
   }
 
-  /** @internal Whether new files are encrypted. */
+  /** Whether new files are encrypted. */
   get isEncrypting(): boolean {
     return this.#encoding.recipientId !== undefined;
   }
 
-  /** @internal Whether the file was stored through this repository. */
+  /** Whether the file was stored through this repository. */
   hasUploaded({ path }: BackupFile): boolean {
     return this.#digests.has(path);
   }
 
-  /** @internal Returns undefined unless the file was stored through this repository. */
+  /** Returns undefined unless the file was stored through this repository. */
   uploadedSizeOf({ path }: BackupFile): number | undefined {
     return this.#digests.get(path)?.sizeBytes;
   }
 
   /**
-   * @internal A file's header; of an encrypted file the part that is kept in clear. Undefined when it has none, or is damaged or
+   * A file's header; of an encrypted file the part that is kept in clear. Undefined when it has none, or is damaged or
    * gone.
    */
   async headerOf(file: NamedFile, signal?: CancelSignal): Promise<FileHeader | undefined> {
@@ -197,7 +195,7 @@ export class Repository {
     }
   }
 
-  /** @internal Works like `damageOf`. An encrypted full backup is checked against the digest beside its state file. */
+  /** Works like `damageOf`. An encrypted full backup is checked against the digest beside its state file. */
   async damageOfFull({ full, state }: Chain, signal?: CancelSignal): Promise<UnreadableFileError | undefined> {
     const isUnknown = state !== undefined && isEncrypted(state) && this.#digests.get(full.path) === undefined;
     const header = isUnknown ? await this.headerOf({ ...state, kind: "state" }, signal) : undefined;
@@ -289,7 +287,7 @@ export class Repository {
     return this.#scratch;
   }
 
-  /** @internal Removes the local copy of a stored file. */
+  /** Removes the local copy of a stored file. */
   async removeDownload(file: BackupFile): Promise<void> {
     const [download] = await Promise.allSettled([this.#downloads.get(nameOf(file))]);
     this.#downloads.delete(nameOf(file));
@@ -297,7 +295,7 @@ export class Repository {
     if (download.status === "fulfilled" && download.value !== undefined) await rm(download.value, { force: true });
   }
 
-  /** @internal Removes the local copies of stored files. */
+  /** Removes the local copies of stored files. */
   async clearDownloads(): Promise<void> {
     const downloads = await Promise.allSettled(this.#downloads.values());
     this.#downloads.clear();

@@ -48,7 +48,7 @@ export interface BackupOptions extends Provenance, Pick<ReceiveOptions, "onProgr
   readonly timeoutMs?: number | undefined;
   /** Default: `same-cluster`. */
   readonly newHistory?: NewHistoryPolicy | undefined;
-  /** @internal It is called when the store has the backup, before the wait for a predecessor. */
+  /** It is called when the store has the backup, before the wait for a predecessor. */
   readonly onStored?: ((history: string) => Promise<void>) | undefined;
 }
 

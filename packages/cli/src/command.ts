@@ -58,7 +58,6 @@ export interface Command<Context> {
   /**
    * Control characters in the text that it and the commands below it print are escaped. Not for etcd's commands, whose
    * output must stay as etcd's.
-   * @internal
    */
   readonly escapesOutput?: true;
   /** Further words of the usage line. */

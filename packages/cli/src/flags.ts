@@ -21,7 +21,7 @@ export interface FlagSpec {
   readonly hidden?: boolean;
   /** Refused when missing. */
   readonly required?: true;
-  /** @internal The duration may also be given in days. */
+  /** The duration may also be given in days. */
   readonly takesDays?: true;
   /** Values that shells may offer. */
   readonly values?: readonly string[];
@@ -71,7 +71,7 @@ export class FlagValues {
     this.#given.set(name, spec.type === "strings" ? [...this.occurrences(name), value] : [value]);
   }
 
-  /** @internal Returns the value of each occurrence of a list flag, without splitting it at commas. */
+  /** Returns the value of each occurrence of a list flag, without splitting it at commas. */
   occurrences(name: string): readonly string[] {
     return this.#given.get(name) ?? [];
   }

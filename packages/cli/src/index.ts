@@ -20,4 +20,4 @@ export { ProgressBar } from "./progress-bar.js";
 export { hidden, isSecretFlag, secretsIn, shownArgument, shownUrl, withoutSecrets } from "./secrets.js";
 export { type HttpResponse, type MemberRequest, shortRequest } from "./short-request.js";
 export { table } from "./table.js";
-export { absoluteTime, parsePastTime, parseTime } from "./time.js";
+export { absoluteTime, parsePastTime } from "./time.js";

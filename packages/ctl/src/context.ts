@@ -24,7 +24,7 @@ export interface Connected {
   readonly tls: TlsOptions | undefined;
   /** The caller has a name and a password, and needs a token before any other call. */
   readonly needsToken: boolean;
-  /** @internal That name and password, for a request that must work without a quorum. */
+  /** That name and password, for a request that must work without a quorum. */
   readonly login?: { readonly username: string; readonly password: string } | undefined;
   readonly printer: Printer;
   /** `--endpoints`, or those of `--discovery-srv`. */

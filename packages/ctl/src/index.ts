@@ -1,5 +1,4 @@
 /** etcdctl as a function: `run(["get", "key"], io)`. */
 
-export { nodeIo } from "@etcd-ts/cli";
-export type { Io } from "./deprecated.js";
+export { type Io, nodeIo } from "@etcd-ts/cli";
 export { run } from "./program.js";

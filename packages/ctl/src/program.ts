@@ -1,6 +1,6 @@
 /** etcdctl: its commands, and what they are handed. */
 
-import type { Invocation } from "@etcd-ts/cli";
+import type { Invocation, Io } from "@etcd-ts/cli";
 import { ExitCode, ExitError, flagLines, helpCommand, helpFlag, type Program, runProgram } from "@etcd-ts/cli";
 import { isEtcdError } from "@etcd-ts/client";
 import { alarmCommand } from "./commands/alarm.js";
@@ -34,7 +34,6 @@ import { userCommand } from "./commands/user.js";
 import { versionCommand } from "./commands/version.js";
 import { watchCommand } from "./commands/watch.js";
 import type { Command, Context } from "./context.js";
-import { type Io, toCurrentIo } from "./deprecated.js";
 import { messageOf, noteOnEarlierAttempt } from "./error-text.js";
 import { type Connection, connect, globalFlags } from "./globals.js";
 import { explainUnreachable, withCause } from "./unreachable.js";
@@ -97,7 +96,7 @@ const program: Program<Context> = {
 
 /** Runs one command line; returns the exit code. */
 export function run(argv: readonly string[], io: Io): Promise<number> {
-  return runProgram(program, argv, toCurrentIo(io));
+  return runProgram(program, argv, io);
 }
 
 async function execute(command: (context: Context) => Promise<void>, invocation: Invocation): Promise<void> {

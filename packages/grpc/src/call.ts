@@ -87,7 +87,7 @@ export interface ServerCall {
   readonly timeoutMs: number | undefined;
   /** When a unary call's request arrived, or a stream was opened, in monotonic milliseconds. */
   readonly arrivedMs: number;
-  /** @internal It is earlier than `arrivedMs` by the time that the request has waited to be read, as far as that is known. */
+  /** It is earlier than `arrivedMs` by the time that the request has waited to be read, as far as that is known. */
   readonly startedMs?: number;
   /** True once the call has ended for whatever reason. */
   readonly ended: boolean;
@@ -115,11 +115,11 @@ export interface ServerCall {
    * them and does not copy them until they are sent. It may then give each to `owner`.
    */
   respondPieces(pieces: readonly Uint8Array[], owner?: BufferOwner): void;
-  /** @internal Returns the request's bytes as the handler's own. They are copied only if their memory is shared. */
+  /** Returns the request's bytes as the handler's own. They are copied only if their memory is shared. */
   keep?(request: Uint8Array): Uint8Array;
   /** Ends the call with a status. */
   end(status: Status): void;
-  /** @internal As `end`, but the client gets the status only at `atMs`. */
+  /** As `end`, but the client gets the status only at `atMs`. */
   endLater?(status: Status, atMs: number): void;
   /** Bytes accepted by `send` and not yet handed to the socket. */
   readonly unsentBytes: number;

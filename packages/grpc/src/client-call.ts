@@ -25,7 +25,7 @@ export interface ClientCallOptions {
 export interface ClientStatus extends Status {
   /** True if the server has certainly not processed the call, so that any call can safely be retried. */
   readonly unprocessed: boolean;
-  /** @internal An unprocessed call has left this process, and only the GOAWAY of a peer, which may be a proxy, disowns it. */
+  /** An unprocessed call has left this process, and only the GOAWAY of a peer, which may be a proxy, disowns it. */
   readonly wasSent?: boolean;
 }
 

@@ -1,3 +1,5 @@
+/** gRPC over HTTP/2 and in one process, for servers and clients, and the sockets, certificates and time budget below them. */
+
 export type { BufferOwner } from "./call.js";
 export {
   type CallObserver,
@@ -5,14 +7,11 @@ export {
   type MetadataEntries,
   type MetadataValue,
   type MethodHandler,
-  type OnError,
   type PeerInfo,
-  type RequestHandler,
   type ServerCall,
   type ServiceTable,
   type Status,
   StatusCode,
-  type StreamHandler,
   type StreamReceiver,
   sizeOfPieces,
   slowClient,
@@ -24,47 +23,17 @@ export { grpcServices } from "./core/grpc-request.js";
 export { HpackDecoder } from "./core/hpack-decoder.js";
 export { encodeHeaderBlock } from "./core/hpack-encoder.js";
 export { IdTable } from "./core/id-table.js";
-export {
-  type ConnectionLimits,
-  clientLimits,
-  type KeepaliveLimits,
-  type LimitName,
-  serverLimits,
-} from "./core/limits.js";
+export { clientLimits, type LimitName, serverLimits } from "./core/limits.js";
 export { ChunkPool } from "./core/output.js";
-export { ServerConnection, type ServerConnectionConfig } from "./core/server-connection.js";
+export { ServerConnection } from "./core/server-connection.js";
 export { shares, TimeBudget } from "./core/time-budget.js";
 export { TimerWheel } from "./core/timer-wheel.js";
 export { UploadBudget, type Uploader } from "./core/upload-budget.js";
-export {
-  type AnswerBudget,
-  AnswerGate,
-  answerBudget,
-  flushAnswers,
-  flushAnswersAfter,
-  inTurn,
-  TlsDoor,
-  type TlsDoorOptions,
-  type UnaryAnswer,
-  writeDirectly,
-} from "./deprecated.js";
 export type { HttpBodyReceiver, HttpExchange, HttpHandler, HttpHeaders, UpgradedConnection } from "./http.js";
-export {
-  connectInProcess,
-  type InProcessConnection,
-  type InProcessLimits,
-  type InProcessScheduler,
-} from "./in-process.js";
-export {
-  type GateClock,
-  type Reader,
-  type ResponseBudget,
-  ResponseGate,
-  type ResponseHolder,
-  responseBudget,
-} from "./response-gate.js";
-export { BoundPort, type BoundPortOptions, type PortPlace } from "./sockets/bound-port.js";
-export { type ChannelOptions, type ChannelState, GrpcChannel } from "./sockets/channel.js";
+export { connectInProcess, type InProcessConnection } from "./in-process.js";
+export { type GateClock, ResponseGate, type ResponseHolder, responseBudget } from "./response-gate.js";
+export { BoundPort, type BoundPortOptions } from "./sockets/bound-port.js";
+export { GrpcChannel } from "./sockets/channel.js";
 export { clientContexts, wasChainRefused, wasChainRefusedByAlert } from "./sockets/client-chain.js";
 export { type ClientTlsSettings, clientTlsSource } from "./sockets/client-tls.js";
 export type { PlacesObserver } from "./sockets/connection-places.js";
@@ -89,9 +58,9 @@ export { serializePipelined } from "./sockets/pipelined-requests.js";
 export { clearTimeout, queueMicrotask, setImmediate, setInterval, setTimeout } from "./sockets/real-timers.js";
 export { isRefusal, isRefusalText } from "./sockets/refusal.js";
 export type { AdminRoute } from "./sockets/server.js";
-export { GrpcServer, type GrpcServerOptions, type ListenTarget, type PortService } from "./sockets/server.js";
+export { GrpcServer, type GrpcServerOptions, type PortService } from "./sockets/server.js";
 export { nodeChunkPool } from "./sockets/socket-driver.js";
-export { TlsAcceptor, type TlsAcceptorOptions, type TlsGuard, type TlsSource } from "./sockets/tls-acceptor.js";
+export { TlsAcceptor, type TlsGuard, type TlsSource } from "./sockets/tls-acceptor.js";
 export type { TlsAlert } from "./sockets/tls-alert.js";
 export { type Certificate, parseCertificate, parseCertificates } from "./sockets/x509/certificate.js";
 export { chainError } from "./sockets/x509/chain.js";
@@ -101,4 +70,4 @@ export { revokedSerial } from "./sockets/x509/revocation.js";
 export { presentedChain, TrustStore } from "./sockets/x509/trust.js";
 export { type TlsContents, validitiesOf } from "./sockets/x509/validity.js";
 export { ZonedUrl } from "./sockets/zoned-url.js";
-export { GrpcError, type UnaryRequest, type UnaryResponse, unary } from "./unary.js";
+export { GrpcError, type UnaryRequest, unary } from "./unary.js";

@@ -9,7 +9,7 @@ export class GrpcError extends Error {
   readonly trailers: MetadataEntries;
   /** See `ClientStatus`. */
   readonly unprocessed: boolean;
-  /** @internal See `ClientStatus`. */
+  /** See `ClientStatus`. */
   readonly wasSent: boolean;
 
   constructor(status: ClientStatus) {

@@ -52,8 +52,6 @@ export interface Config {
    * A leader that missed an earlier response still gets one when it retries: the commit index stops at the log's end.
    */
   readonly skipCommitResponses?: boolean;
-  /** @deprecated Use `skipCommitResponses`. */
-  readonly skipCommitAnswers?: boolean;
   /**
    * @internal Saves messages by the rules of docs/internals/peer-messages.md, which etcd-io/raft does not have. The
    * application should call `RawNode.askAllVoters` when a read is not confirmed soon, or it waits for the next heartbeat.
@@ -71,7 +69,7 @@ export interface Config {
 }
 
 /** `Config` with every default filled in. */
-export type CompleteConfig = Required<Omit<Config, "skipCommitAnswers">>;
+export type CompleteConfig = Required<Config>;
 
 /** Fills in defaults and checks limits. Throws `RaftError` `invalid-config`. */
 export function completeConfig(config: Config): CompleteConfig {
@@ -93,7 +91,7 @@ export function completeConfig(config: Config): CompleteConfig {
     preVote: config.preVote ?? false,
     readOnlyOption: config.readOnlyOption ?? "safe",
     disableProposalForwarding: config.disableProposalForwarding ?? false,
-    skipCommitResponses: config.skipCommitResponses ?? config.skipCommitAnswers ?? false,
+    skipCommitResponses: config.skipCommitResponses ?? false,
     thrifty: config.thrifty ?? false,
     commitsChangesAlone: config.commitsChangesAlone ?? false,
     disableConfChangeValidation: config.disableConfChangeValidation ?? false,

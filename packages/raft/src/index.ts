@@ -23,7 +23,6 @@ export {
   entryConfChange,
 } from "./conf-change-codec.js";
 export type { Config, ReadOnlyOption } from "./config.js";
-export { type Refusal, type RefusalCode, snapshotFromWire } from "./deprecated.js";
 export {
   describeConfState,
   describeEntry,

@@ -79,7 +79,7 @@ export interface Committed extends DatabaseSize {
     /** The time spent writing and syncing what has changed. */
     readonly writeMs: number;
   };
-  /** @internal The size of the blocks that were written, where the rows are kept in blocks. */
+  /** The size of the blocks that were written, where the rows are kept in blocks. */
   readonly writtenBytes?: number;
 }
 
@@ -100,13 +100,13 @@ export interface PinnedDatabase {
   scan(table: number, lo: Uint8Array, hi: Uint8Array | undefined, visit: DatabaseRowVisitor): void;
   /** Works like `Database.digest`. */
   digest?(table: number, lo: Uint8Array, hi: Uint8Array | undefined): RowDigest | undefined;
-  /** @internal Works like `Leaves.scan`. */
+  /** Works like `Leaves.scan`. */
   readonly scanLeaves?: Leaves["scan"] | undefined;
-  /** @internal Visits the keys from `lo` on with the sizes of their values, which it neither decodes nor checks. */
+  /** Visits the keys from `lo` on with the sizes of their values, which it neither decodes nor checks. */
   readonly scanSizes?: ((table: number, lo: Uint8Array, visit: SizeVisitor) => void) | undefined;
-  /** @internal As `Database.isCold`. */
+  /** As `Database.isCold`. */
   isCold?(): boolean;
-  /** @internal As `Database.fetch`. */
+  /** As `Database.fetch`. */
   fetch?(table: number, key: Uint8Array, wanted: WantedRows): Promise<void> | undefined;
   /** Pinned reads of data format 1 are not checked row by row: whoever reads a whole table passes its rows to this. */
   startCheck?(table: number): TableCheck | undefined;
@@ -141,7 +141,6 @@ export interface DatabaseIntegrity {
   scrub?(from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubStep>;
 }
 
-/** @internal */
 export interface WantedRows {
   readonly rows: number;
   /** Fewer rows are wanted once they have this size. */
@@ -151,19 +150,19 @@ export interface WantedRows {
   readonly reader: RowReader;
 }
 
-/** @internal The key is valid during the call, which must not read any database. False ends the scan. */
+/** The key is valid during the call, which must not read any database. False ends the scan. */
 export type SizeVisitor = (key: Uint8Array, valueBytes: number) => boolean;
 
-/** @internal Consecutive rows that match their checksums, and a leaf of data format 2 that holds nothing else. All are views. */
+/** Consecutive rows that match their checksums, and a leaf of data format 2 that holds nothing else. All are views. */
 export interface Leaf {
   readonly stored: Uint8Array;
   readonly rows: readonly { readonly key: Uint8Array; readonly value: Uint8Array }[];
 }
 
-/** @internal The leaf is valid during the call, which must not read any database. False ends the scan. */
+/** The leaf is valid during the call, which must not read any database. False ends the scan. */
 export type LeafVisitor = (leaf: Leaf) => boolean;
 
-/** @internal How rows move between two databases of data format 2 without being encoded again. */
+/** How rows move between two databases of data format 2 without being encoded again. */
 export interface Leaves {
   /** Visits the rows from `lo` on. Throws `DatabaseDamagedError`. */
   scan(table: number, lo: Uint8Array, visit: LeafVisitor): void;
@@ -171,7 +170,7 @@ export interface Leaves {
   check(stored: Uint8Array): Leaf | undefined;
 }
 
-/** @internal The smallest key that sorts after `key`. */
+/** The smallest key that sorts after `key`. */
 export function keyAfter(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);
@@ -179,7 +178,7 @@ export function keyAfter(key: Uint8Array): Uint8Array {
 }
 
 export interface Database {
-  /** @internal It is present if batches may hold whole leaves. Such a database can be read at any time during a commit. */
+  /** It is present if batches may hold whole leaves. Such a database can be read at any time during a commit. */
   readonly leaves?: Leaves;
   /** It is absent where nothing is stored. */
   readonly format?: DataFormat | undefined;
@@ -214,10 +213,10 @@ export interface Database {
   size(): DatabaseSize;
   /** See `Backend.blockReads`. */
   blockReads?(): number;
-  /** @internal See `Backend.isCold`. */
+  /** See `Backend.isCold`. */
   isCold?(): boolean;
   /**
-   * @internal Brings `rows` rows from `key` on into memory, off the event loop. Undefined when they are there. It neither throws
+   * Brings `rows` rows from `key` on into memory, off the event loop. Undefined when they are there. It neither throws
    * nor rejects, and does not keep `key`.
    */
   fetch?(table: number, key: Uint8Array, wanted: WantedRows): Promise<void> | undefined;
@@ -243,9 +242,9 @@ export interface DatabaseOptions {
   readonly freeBytesMin?: number;
   /** The number of bytes of decoded blocks that are kept in memory at most. */
   readonly cacheBytes?: number;
-  /** @internal Whether the file is read into the page cache in the background. */
+  /** Whether the file is read into the page cache in the background. */
   readonly warms?: boolean;
-  /** @internal The memory that the process and its cached file may take together. Default: the machine's or container's. */
+  /** The memory that the process and its cached file may take together. Default: the machine's or container's. */
   readonly memoryLimitBytes?: number | undefined;
   /** Whether the event loop may wait for a sync now. Default: always. */
   readonly mayBlockLoop?: () => boolean;

@@ -26,11 +26,11 @@ export interface Clock {
   defer(callback: () => void): void;
   /** Works like `defer`, but after all that is deferred in the iteration has run and its responses have been written. */
   deferLast?(callback: () => void): void;
-  /** @internal Whether the event loop has lately spent much of its time waiting for a core. */
+  /** Whether the event loop has lately spent much of its time waiting for a core. */
   isShortOfCpu?(): boolean;
-  /** @internal For how long in all the event loop has had nothing to do. */
+  /** For how long in all the event loop has had nothing to do. */
   idleMs?(): number;
-  /** @internal That of the event loop. Without it, a member's scheduler makes its own. */
+  /** That of the event loop. Without it, a member's scheduler makes its own. */
   readonly budget?: TimeBudget | undefined;
 }
 
@@ -105,9 +105,9 @@ export interface Disk {
   mode(path: string): Promise<number>;
   /** Free bytes on the disk of a directory; undefined where that is unknown. */
   freeBytes?(path: string): number | undefined;
-  /** @internal The size of the disk of a directory; undefined where that is unknown. */
+  /** The size of the disk of a directory; undefined where that is unknown. */
   totalBytes?(path: string): number | undefined;
-  /** @internal The number of the device that holds a directory; undefined where that is unknown. */
+  /** The number of the device that holds a directory; undefined where that is unknown. */
   device?(path: string): number | undefined;
   /**
    * Creates the directory and its parents with mode 0700, durably: their names are synced, and those of the last two
@@ -199,7 +199,7 @@ export interface LineSink {
 
 export interface Logger {
   log(level: LogLevel, message: string, fields?: LogFields): void;
-  /** @internal Writes what waits, for two seconds at most, and releases the outputs. */
+  /** Writes what waits, for two seconds at most, and releases the outputs. */
   close?(): Promise<void>;
 }
 
@@ -228,11 +228,11 @@ export interface PostRequest {
   /** Gives the attempt up, with the signal's reason. */
   readonly signal?: AbortSignal;
   /**
-   * @internal For a request that may be served twice. After this many milliseconds without a response it is repeated on
+   * For a request that may be served twice. After this many milliseconds without a response it is repeated on
    * a new connection, and the first response counts.
    */
   readonly repeatAfterMs?: number | undefined;
-  /** @internal Called with true when it begins to wait for a connection, and with false before any of it is sent. */
+  /** Called with true when it begins to wait for a connection, and with false before any of it is sent. */
   readonly onQueued?: ((isQueued: boolean) => void) | undefined;
   /** Called for each interim response that the peer sends before its final one; see `ServedRequest.showLife`. */
   readonly onSign?: () => void;
@@ -274,7 +274,7 @@ export interface ServedRequest {
   trailers(): Readonly<Record<string, string>>;
   /** Sends an interim response (102) to show that the final one is still to come, if the sender has requested that. */
   showLife?(): void;
-  /** @internal Counts and logs that this request is refused by a limit. */
+  /** Counts and logs that this request is refused by a limit. */
   reportLimit?(limit: "peer-request-size" | "peer-snapshot-space" | "repair-copies" | "request-timeout"): void;
   /** Responds with a whole body and ends. */
   respond(status: number, headers: Readonly<Record<string, string>>, body: Uint8Array | string): void;
@@ -291,8 +291,8 @@ export type Encode = (target: Uint8Array, offset: number) => number;
 export interface ServedBody {
   write(bytes: Uint8Array): boolean;
   /**
-   * @internal As `write`, but the body provides the memory. `encode` is called once, before this returns. A response to an
-   * HTTP/1.0 proxy lacks it, and so does a network that a program has given to `startMember`.
+   * As `write`, but the body provides the memory. `encode` is called once, before this returns. A response to an
+   * HTTP/1.0 proxy lacks it.
    */
   writeEncoded?: ((sizeBytesMax: number, encode: Encode) => boolean) | undefined;
   onDrain(callback: () => void): void;
@@ -308,7 +308,7 @@ export interface Listener {
 export interface Network {
   post(request: PostRequest): Promise<PostResponse>;
   openStream(request: StreamRequest): Promise<PeerStream>;
-  /** @internal Closes the idle connections that posts to the host and port of this URL would use. */
+  /** Closes the idle connections that posts to the host and port of this URL would use. */
   closeIdle?(url: string): void;
   serve(url: string, handler: (request: ServedRequest) => void): Promise<Listener>;
 }
@@ -329,7 +329,7 @@ export interface Dns {
   names(address: string): Promise<readonly string[]>;
 }
 
-/** A member's access to the outside world; see the head of this file. @hidden */
+/** A member's access to the outside world; see the head of this file. */
 export interface Env {
   readonly clock: Clock;
   readonly random: Random;
@@ -341,8 +341,6 @@ export interface Env {
   readonly digest: Digest;
   /** Without it, snapshots travel as bbolt images. */
   readonly compression?: Compression | undefined;
-  /** @deprecated It is never called. */
-  fault?(name: string): boolean;
   readonly bcrypt: Bcrypt;
   /** Reads the keys of JSON web tokens. Rejects when they are missing or do not fit the method or each other. */
   openJwtKey(options: JwtOptions): Promise<JwtKey>;

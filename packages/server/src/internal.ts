@@ -18,11 +18,7 @@ export {
   type OfflineEnv,
   withStoppedMember,
 } from "./bootstrap/stopped-member.js";
-export {
-  probeTimeoutMs,
-  redacted,
-  shared,
-} from "./cluster-report/report.js";
+export { probeTimeoutMs, redacted, shared } from "./cluster-report/report.js";
 export { BootstrapError } from "./config/bootstrap-error.js";
 export { readConfigFile } from "./config/config-file.js";
 export { flagNames, flagTable } from "./config/flags.js";
@@ -39,7 +35,8 @@ export {
   storedTableNames,
   tableNames,
 } from "./database.js";
-export { type AssembledMember, assembleMember } from "./embed/assembly.js";
+export type { AssembledMember } from "./embed/assembly.js";
+export type { startMember } from "./embed/embed.js";
 export { type EnteredMember, enterCluster } from "./embed/enter-cluster.js";
 export type {
   Bcrypt,
@@ -47,8 +44,6 @@ export type {
   Digest,
   Encode,
   Listener,
-  LogFields,
-  LogLevel,
   Network,
   PeerStream,
   PostRequest,
@@ -69,7 +64,7 @@ export { hostRule } from "./http/hosts.js";
 export { type HttpResponse, plainError, respondToGet } from "./http/response.js";
 export { createRouter } from "./http/router.js";
 export type { Member } from "./member/member.js";
-export { type Family, families } from "./metrics/families.js";
+export { families } from "./metrics/families.js";
 export { MemberMetrics } from "./metrics/member-metrics.js";
 export { AppendStreamDecoder, MessageStreamDecoder, StreamFormatError } from "./peers/stream-codec.js";
 export { nodeClock } from "./platform/clock.js";
@@ -89,7 +84,6 @@ export { notifyReady } from "./platform/process/service-manager.js";
 export { type IssuedCertificate, issueCertificate } from "./platform/security/issue-certificate.js";
 export { selfSignedFiles } from "./platform/security/self-signed.js";
 export { serverTls, type TlsVersions, tlsGuard } from "./platform/security/tls.js";
-export { requestTimeoutMs } from "./request-timeout.js";
 export { forgottenStatus } from "./retries/results.js";
 export { connectionsMax } from "./rpc/client-capacity.js";
 export { ClientPressure, createPressureMetrics, type PressureMetrics } from "./rpc/client-pressure.js";
@@ -103,7 +97,7 @@ export { objectionToDamage } from "./salvage/acceptance.js";
 export type { SalvageFinding } from "./salvage/findings.js";
 export { salvage } from "./salvage/salvage.js";
 export { BatchWriter, forEachOperation } from "./storage/backend/batch.js";
-export { BufferedBackend, type BufferedBackendOptions } from "./storage/backend/buffered-backend.js";
+export { BufferedBackend } from "./storage/backend/buffered-backend.js";
 export { currentDatabase, nextDatabase, removeStrays, switchDatabase } from "./storage/backend/directory.js";
 export { LiveDatabase } from "./storage/backend/live-database.js";
 export { openBlocks } from "./storage/blocks/block-database.js";
@@ -126,7 +120,7 @@ export { findLatestMark, listSegments, readLog, readSegment, segmentsFrom } from
 export { readEntry, readHardState } from "./storage/wal/messages.js";
 export { RecordType } from "./storage/wal/record.js";
 export { Replay } from "./storage/wal/replay.js";
-export { type OpenedWal, type OpenOptions, Wal, type WalEnv, type WalOptions } from "./storage/wal/wal.js";
+export { Wal, type WalEnv } from "./storage/wal/wal.js";
 export { cipherSuiteFault } from "./tls/cipher-suites.js";
 export { revokedSerials } from "./tls/revocation-list.js";
 export { isOlderLine, previousLine, serverVersion } from "./version.js";

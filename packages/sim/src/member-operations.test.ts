@@ -111,41 +111,6 @@ test("a member that stops ends the waits for an index", async () => {
   expect(done.mock.calls).toEqual([[false]]);
 });
 
-describe("the deprecated methods of a member", () => {
-  test("describe it, and raise its alarm", async () => {
-    const { scenario, leader } = await scriptedCluster({ members: 1 });
-    const { member, memberId } = leader;
-    const done = vi.fn();
-    member.setAnswerFlush(expect.unreachable);
-    expect(member.headerParts).toEqual(member.headers.parts);
-    expect([1, 2 ** 40].map((bytes) => member.quota.allows(member.backend, bytes))).toEqual([true, false]);
-    expect(member.authorizeRange(undefined, key, key)).toBeUndefined();
-    member.raiseNoSpace(done);
-    await scenario.until("the alarm", 1000, () => done.mock.calls.length === 1);
-    const { response } = await scenario.call(leader, maintenance.alarm, {});
-    expect(response.alarms).toMatchObject([{ memberId, alarm: AlarmType.NOSPACE }]);
-  });
-
-  test("run a read in slices until it ends or is cancelled", async () => {
-    const { scenario, leader } = await scriptedCluster({ members: 1 });
-    const [done, cancel] = [vi.fn(), vi.fn()];
-    const read = (result) => ({ step: vi.fn().mockReturnValueOnce(undefined).mockReturnValue(result), cancel });
-    leader.member.runSliced(read("finished"), done);
-    leader.member.runSliced(read("cancelled"), done)();
-    await scenario.run(10);
-    expect(done.mock.calls).toEqual([["finished"]]);
-    expect(cancel).toHaveBeenCalledOnce();
-  });
-
-  test("forward a promotion by id", async () => {
-    const { scenario, follower } = await scriptedCluster();
-    const done = vi.fn();
-    follower.member.forwardPromotion(follower.memberId, done);
-    await scenario.run(500);
-    expect(done.mock.calls).toEqual([["memberNotLearner"]]);
-  });
-});
-
 test("a member that stops during a defragmentation keeps only its old database", async () => {
   const { scenario, leader } = await scriptedCluster({ members: 1 });
   const paths = () => [...leader.machine.databases.keys()];

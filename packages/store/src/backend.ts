@@ -78,10 +78,10 @@ export interface Backend {
   dataBytes?(): number;
   /** How many blocks `getRecord` has checked and decoded so far. */
   blockReads?(): number;
-  /** @internal Whether some rows may not be in memory, so that reading them would wait for a disk. */
+  /** Whether some rows may not be in memory, so that reading them would wait for a disk. */
   isCold?(): boolean;
-  /** @internal Adds to `fetches` what is not in memory of `count` rows from (main, sub) on. Never throws. */
+  /** Adds to `fetches` what is not in memory of `count` rows from (main, sub) on. Never throws. */
   fetchRecords?(main: number, sub: number, count: number, fetches: Fetches): void;
-  /** @internal Reports a row that contradicts the index, and returns the error to throw. `finding` names no key. */
+  /** Reports a row that contradicts the index, and returns the error to throw. `finding` names no key. */
   damaged?(finding: string): Error;
 }

@@ -13,7 +13,7 @@ export class Budget {
   left: number;
   /** What the task holds for its result, if it counts that. */
   keptBytes = 0;
-  /** @internal Present if the task's driver waits for them: the task fetches rows, and yields before it reads them. */
+  /** Present if the task's driver waits for them: the task fetches rows, and yields before it reads them. */
   fetches: Fetches | undefined = undefined;
 
   constructor(units: number) {

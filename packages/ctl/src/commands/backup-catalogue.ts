@@ -74,9 +74,8 @@ async function report({ args, flags, io }: Context, name: "list" | "verify"): Pr
   }
   const format = formats.get(flags.string("write-out"));
   if (format === undefined) throw badArguments(`backup ${name} writes ${[...formats.keys()].join(", ")}`);
-  const { listBackups, verifyBackups } = await import("@etcd-ts/backup");
+  const { listBackups, refusalToChoose, verifyBackups } = await import("@etcd-ts/backup");
   const inspect = name === "list" ? listBackups : verifyBackups;
-  const { refusalToChoose } = await import("@etcd-ts/backup");
   const identityFile = flags.string("identity-file");
   const { histories, refusal } = await withRepository(directory, { identityFile }, async (backups) => ({
     histories: await inspect(backups, { history: flags.string("history") || undefined }),

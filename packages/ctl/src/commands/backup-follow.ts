@@ -22,8 +22,7 @@ export async function follow(
   options: ContinuousOptions & { readonly signal: AbortSignal },
   io: Context["io"],
 ): Promise<void> {
-  const { ContinuousBackup } = await import("@etcd-ts/backup");
-  const { OtherHistoryError } = await import("@etcd-ts/backup");
+  const { ContinuousBackup, OtherHistoryError } = await import("@etcd-ts/backup");
   const { signal } = options;
   const ending = new AbortController();
   signal.addEventListener("abort", () => ending.abort());

@@ -50,8 +50,7 @@ async function restorePrefix({ args, flags, connect, io }: Context): Promise<voi
   if (directory === undefined || args.length > 1) throw badArguments("backup restore expects one argument <directory>");
   const time = flags.has("time") ? parsePastTime(flags.string("time"), Date.now()) : undefined;
   const { client, endpoints, timed } = await connect();
-  const { applyPrefixRestore, findRestorePoint, planPrefixRestore } = await import("@etcd-ts/backup");
-  const { candidatesText } = await import("@etcd-ts/backup");
+  const { applyPrefixRestore, findRestorePoint, planPrefixRestore, candidatesText } = await import("@etcd-ts/backup");
   try {
     const history = flags.string("history") || undefined;
     await withRepository(directory, { identityFile: flags.string("identity-file") }, async (backups) => {

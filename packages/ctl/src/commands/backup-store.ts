@@ -11,8 +11,7 @@ export async function withRepository<Result>(
   keys: { readonly identityFile: string; readonly recipients?: readonly string[] },
   use: (repository: Repository) => Promise<Result>,
 ): Promise<Result> {
-  const { Repository } = await import("@etcd-ts/backup");
-  const { removeAllScratch } = await import("@etcd-ts/backup");
+  const { Repository, removeAllScratch } = await import("@etcd-ts/backup");
   const release = beforeFatalSignal(removeAllScratch);
   return Repository.use(location, { ...keys, identityFile: keys.identityFile || undefined }, use).finally(release);
 }

@@ -83,7 +83,6 @@ export class Http2Connection {
   frameCount = 0;
 
   readonly #role: ConnectionRole;
-  /** @internal */
   readonly inputLag: InputLag = new InputLag();
   readonly #isServer: boolean;
   readonly #reader: FrameReader;
@@ -244,7 +243,7 @@ export class Http2Connection {
     return this.#table.size;
   }
 
-  /** @internal Whether streams are open, and each is a call in which the client sends many messages. */
+  /** Whether streams are open, and each is a call in which the client sends many messages. */
   get hasOnlyClientStreams(): boolean {
     return this.#table.size > 0 && this.#table.list(({ sink }) => sink.isClientStream !== true).length === 0;
   }
@@ -399,7 +398,7 @@ export class Http2Connection {
     this.#finishWhenDrained();
   }
 
-  /** @internal The owner leaves input unread for lack of time. */
+  /** The owner leaves input unread for lack of time. */
   fellBehind(nowMs: number): void {
     if (this.#isServer && !this.over && this.inputLag.fellBehind(nowMs)) this.#control.ping(pingPurpose.lag);
   }

@@ -19,7 +19,6 @@ const freeSegmentBytesMax = 32 << 20;
 
 /** Free memory, shared by all connections of a server or client: chunks of output, and segments of unsent messages. */
 export class ChunkPool {
-  /** @internal */
   readonly segmentOwner: BufferOwner = { give: (segment) => this.releaseSegment(segment) };
   readonly #allocate: Allocate;
   readonly #free: Uint8Array[] = [];

@@ -104,7 +104,6 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     this.#head = responseHead(request.contentType);
   }
 
-  /** @internal */
   get isClientStream(): boolean {
     return this.#request.handler.kind === "stream";
   }
@@ -149,7 +148,6 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     return this.#request.timeoutMs;
   }
 
-  /** @internal */
   get startedMs(): number {
     return this.arrivedMs - this.#lagMs;
   }
@@ -258,7 +256,6 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     else connection.sendHeaders(this.#stream, trailersOnlyBlock(this.#head, status), true);
   }
 
-  /** @internal */
   endLater(status: Status, atMs: number): void {
     const { connection, refusal, timers } = this.#config;
     if (this.ended || this.#headersSent || atMs <= connection.nowMs || refusal?.() !== undefined)

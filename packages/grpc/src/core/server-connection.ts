@@ -35,7 +35,7 @@ export interface ServerConnectionConfig {
   readonly limits: ConnectionLimits;
   readonly pool: ChunkPool;
   readonly load?: OutputLoad;
-  /** @internal Limits the incomplete messages of all connections together. */
+  /** Limits the incomplete messages of all connections together. */
   readonly partialMessages?: UploadBudget | undefined;
   readonly timers: TimerWheel;
   readonly gunzip: Gunzip | undefined;

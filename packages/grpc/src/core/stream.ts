@@ -20,7 +20,7 @@ export type StreamClosure =
 
 /** Receives what happens on a stream. Nothing is called after `onClosed`, nor after the owner has reset the stream. */
 export interface StreamSink {
-  /** @internal Whether it is a call in which the client sends many messages. */
+  /** Whether it is a call in which the client sends many messages. */
   readonly isClientStream?: boolean;
   /** A further header block: a server sees trailers, a client the response's headers and trailers. */
   onHeaders(block: HeaderBlock, endStream: boolean): void;
@@ -67,7 +67,7 @@ export class Http2Stream {
   receiveWindow: number;
   /** Received, consumed, and not yet given back by WINDOW_UPDATE. */
   unreturnedBytes = 0;
-  /** @internal The stream's window is not given back for now. The connection's is, so other streams go on. */
+  /** The stream's window is not given back for now. The connection's is, so other streams go on. */
   isWindowWithheld = false;
   /** Bytes of body that content-length still promises; −1 = it said nothing. */
   contentBytesLeft = -1;

@@ -2,7 +2,7 @@
 
 import { randomInt } from "node:crypto";
 import type { Server as HttpServer } from "node:http";
-import type { AddressInfo, Server, Socket } from "node:net";
+import type { AddressInfo, Socket } from "node:net";
 import type { TLSSocket, TlsOptions } from "node:tls";
 import type { OnError, ServiceTable } from "../call.js";
 import type { Http2Connection } from "../core/connection.js";
@@ -15,8 +15,6 @@ import type { HttpHandler } from "../http.js";
 import type { ResponseGate, ResponseHolder } from "../response-gate.js";
 import { BoundPort, backlog, type PortPlace } from "./bound-port.js";
 import { ConnectionPlaces, type PlacesObserver, type TrackedConnection } from "./connection-places.js";
-import { AttachedServer } from "./deprecated.js";
-import { flushResponses } from "./flush-batch.js";
 import { closeGradually } from "./gradual-close.js";
 import { createHttp1Server } from "./http1.js";
 import { Http1Connection } from "./http1-connection.js";
@@ -53,10 +51,8 @@ export interface GrpcServerOptions {
   readonly handshakeTimeoutMs?: number;
   /** Counts the bytes that are held for clients. While it keeps others waiting, clients that do not read are closed. */
   readonly responseGate?: ResponseGate;
-  /** @internal Limits the incomplete messages of all connections together. */
+  /** Limits the incomplete messages of all connections together. */
   readonly partialMessages?: UploadBudget | undefined;
-  /** @deprecated Use `responseGate`. */
-  readonly answers?: ResponseGate;
   /** Called whenever a client reaches a limit, with the client's IP address. */
   readonly onLimit?: (limit: LimitName, address: string) => void;
   /**
@@ -67,11 +63,9 @@ export interface GrpcServerOptions {
   /**
    * While it gives a reason, ports that serve gRPC refuse HTTP/2 and go on serving HTTP/1.1, and calls that fail end with
    * UNAVAILABLE. `dismissRefused` ends the connections that are open.
-   *
-   * @internal
    */
   readonly refusal?: () => string | undefined;
-  /** @internal It needs `http`. */
+  /** It needs `http`. */
   readonly adminRoute?: AdminRoute | undefined;
 }
 
@@ -118,7 +112,6 @@ export class GrpcServer {
   readonly #responseGate: ResponseGate | undefined;
   readonly #places: ConnectionPlaces;
   readonly #ports: Set<BoundPort> = new Set();
-  readonly #attached: Set<AttachedServer> = new Set();
   readonly #acceptors: Set<TlsAcceptor> = new Set();
   readonly #clients: Set<Client> = new Set();
   readonly #holderProgress: WeakMap<ResponseHolder, ReadProgress> = new WeakMap();
@@ -139,7 +132,7 @@ export class GrpcServer {
       observer: options.placesObserver,
       now: () => this.#timers.now(),
     });
-    this.#responseGate = options.responseGate ?? options.answers;
+    this.#responseGate = options.responseGate;
     if (this.#responseGate !== undefined) this.#responseGate.onStuck = () => this.#closeStalled();
     const { http, adminRoute } = options;
     const serverOf = (others: HttpHandler): HttpServer =>
@@ -153,7 +146,6 @@ export class GrpcServer {
     return this.#places.count;
   }
 
-  /** @internal */
   get connectionUse(): ConnectionPlaces["use"] {
     return this.#places.use;
   }
@@ -174,20 +166,6 @@ export class GrpcServer {
     const onSocket = this.acceptorOf(service);
     this.#ports.add(port);
     port.serve(onSocket);
-  }
-
-  /**
-   * Serves the connections of a `net` or `tls` server, which `close` will close.
-   *
-   * @deprecated Use `listen`, or `serve` with a `BoundPort`: they also limit handshakes.
-   */
-  attach(server: Server, guard?: TlsGuard): void {
-    this.#attached.add(new AttachedServer(server, guard, (socket) => this.accept(socket)));
-  }
-
-  /** @deprecated Use `flushResponses`. */
-  flush(): void {
-    flushResponses();
   }
 
   /** Serves one connected socket; a TLS socket when its handshake is done. */
@@ -211,11 +189,7 @@ export class GrpcServer {
     });
   }
 
-  /**
-   * Ends the open connections that would be refused now.
-   *
-   * @internal
-   */
+  /** Ends the open connections that would be refused now. */
   dismissRefused(): void {
     for (const { http2, only } of this.#clients) {
       const why = http2 && this.#refusalAt(only);
@@ -228,7 +202,7 @@ export class GrpcServer {
    * closed. May be called again with a shorter time.
    */
   async close(graceMs: number): Promise<void> {
-    const closed = [...this.#ports, ...this.#attached].map((port) => port.close());
+    const closed = [...this.#ports].map((port) => port.close());
     for (const acceptor of this.#acceptors) acceptor.close();
     for (const client of this.#clients) {
       client.connection?.drain();
@@ -247,7 +221,6 @@ export class GrpcServer {
   /**
    * As `close`, for a server whose clients can resume their streams at another one. If many connections have nothing but
    * such streams, they are closed a few at a time before the end.
-   * @internal
    */
   async closeGradually(graceMs: number): Promise<void> {
     const stop = closeGradually<Http2Connection>({
@@ -264,7 +237,7 @@ export class GrpcServer {
     return only === "http" ? undefined : this.#options.refusal?.();
   }
 
-  /** @internal Returns what takes the connections of a port. Unlike `serve`, it leaves the port open at `close`. */
+  /** Returns what takes the connections of a port. Unlike `serve`, it leaves the port open at `close`. */
   acceptorOf({ tls, guard, takesPlain = false, only }: PortService): (socket: Socket) => void {
     const accept = (socket: Socket): void => this.accept(socket, only);
     if (tls === undefined) return accept;

@@ -34,11 +34,11 @@ export interface TlsAcceptorOptions {
   readonly guard?: TlsGuard | undefined;
   /** What is offered by ALPN, the preferred one first; nothing when absent. A function is called at each handshake. */
   readonly protocols?: readonly string[] | (() => readonly string[]);
-  /** @internal Whether a protocol is withheld on purpose. Handshakes that fail for that are not reported. */
+  /** Whether a protocol is withheld on purpose. Handshakes that fail for that are not reported. */
   readonly isRefusing?: () => boolean;
   /** Handshakes under way. Default 512, or more if there is room for more connections. */
   readonly handshakesMax?: number | undefined;
-  /** @internal How many more connections may wait for their handshake to begin. Default: none. */
+  /** How many more connections may wait for their handshake to begin. Default: none. */
   readonly waitingMax?: () => number;
   /** Default 10 s. */
   readonly handshakeTimeoutMs?: number | undefined;

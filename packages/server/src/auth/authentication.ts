@@ -92,7 +92,7 @@ export class Authentication {
     return "refusal" in result ? result : { ...result, password: "" };
   }
 
-  /** @internal See `Passwords.refusesEarly`. */
+  /** See `Passwords.refusesEarly`. */
   refusesLoginEarly(request: TimedCall): boolean {
     return this.#ports.passwords.refusesEarly(request);
   }
@@ -120,7 +120,7 @@ export class Authentication {
     return { refusal: "authOldRevision" };
   }
 
-  /** @internal Identifies a caller by password or certificate, without a quorum. This member's table may be out of date. */
+  /** Identifies a caller by password or certificate, without a quorum. This member's table may be out of date. */
   async checkLocally(
     call: Credentials,
     given: { readonly name: string; readonly password: string } | undefined,

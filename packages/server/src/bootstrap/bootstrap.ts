@@ -8,7 +8,6 @@
 import { limits } from "@etcd-ts/api";
 import { type MemoryStorage, noLimit, RawNode } from "@etcd-ts/raft";
 import type { MvccOptions, WatchHubOptions } from "@etcd-ts/store";
-import { trackLog } from "../cluster-report/log-view.js";
 import type { MemberConfig } from "../config/member-config.js";
 import { applyUnitsPerTurn } from "../consensus/applier.js";
 import { LogLostError } from "../consensus/log-lost-error.js";
@@ -75,9 +74,9 @@ export interface MemberLimits {
   readonly recordRing?: Pick<MvccOptions, "ringSizeBytes" | "ringBufferBytes">;
   /** See `MemoryPlan`. */
   readonly commitBytes?: number;
-  /** @internal See `MemoryPlan`. */
+  /** See `MemoryPlan`. */
   readonly writeRecordBytes?: number;
-  /** @internal See `MemberSettings`. */
+  /** See `MemberSettings`. */
   readonly detachesAllHashes?: boolean;
   /** When the index checkpoint is written. */
   readonly checkpoint?: CheckpointLimits;
@@ -189,8 +188,6 @@ async function openUnderLock(
     flushResponses: options.flushResponses ?? (() => {}),
     failed,
   });
-  // A member in memory cannot be the source of a recovery, because it would open again without its data.
-  if (!config.memory) trackLog(member, log.log);
   if (placeholder !== undefined) member.startWithoutDatabase(placeholder.cause);
   const peers = new Map(log.members.map(({ id, peerUrls }) => [id, peerUrls]));
   return { member, peers, log: log.log, wal: log.wal, placeholder };
@@ -284,6 +281,7 @@ function settingsOf(config: MemberConfig, plan: MemoryPlan, memberLimits: Member
     walCatchUpBytesMax: config.memory ? 0 : memberLimits.walCatchUpBytesMax,
     logMemoryBytesMax: plan.raftLogBytes,
     writeRecordBytesMax: memberLimits.writeRecordBytes ?? plan.writeRecordBytes,
+    isInMemory: config.memory,
     quotaBackendBytes: config.quotaBackendBytes,
     compactionBatchLimit: config.compactionBatchLimit || limits.compactionBatchLimit,
     compactionSleepMs: config.compactionSleepIntervalMs || limits.compactionSleepMs,

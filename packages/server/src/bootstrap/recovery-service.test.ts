@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { trackLog } from "../cluster-report/log-view.js";
+import { trackLog } from "../member/last-entry.js";
 import { FakeClock } from "../peers/testing/fake-clock.js";
 import { FakeLogger } from "../peers/testing/fake-network.js";
 import { MemoryDisk } from "../storage/memory/memory-disk.js";

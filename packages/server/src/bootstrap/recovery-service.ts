@@ -11,7 +11,6 @@ import {
   type RecoverySurvey,
   viewsIn,
 } from "@etcd-ts/api";
-import { logViewOf } from "../cluster-report/log-view.js";
 import { fullSurvey } from "../cluster-report/survey.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env, Timer } from "../env.js";
@@ -98,7 +97,7 @@ export class RecoveryService {
   /** Undefined if this member's own part of the survey is out of date. */
   #toStore({ report, backups }: RecoveryFacts, plan: RecoveryPlan, { timeMs }: Apply): StoredPlan | undefined {
     const member = this.#member;
-    const [log, surveyed] = [logViewOf(member), plan.source.probe.view?.log];
+    const [log, surveyed] = [member.logView, plan.source.probe.view?.log];
     if (log === undefined || surveyed === undefined || member.quarantine.isActive) return undefined;
     const { lastIndex, lastTerm, leaderlessTimeouts } = log;
     if (leaderlessTimeouts < surveyed.leaderlessTimeouts || lastIndex !== surveyed.lastIndex) return undefined;

@@ -17,9 +17,9 @@ import {
   runToEnd,
   storeConfState,
 } from "@etcd-ts/store";
-import { lastEntryOf } from "../cluster-report/log-view.js";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { Env } from "../env.js";
+import { lastEntryOf } from "../member/last-entry.js";
 import type { MemberState } from "../member/member-parts.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import { findLatestMark } from "../storage/wal/log-reader.js";

@@ -5,7 +5,6 @@ import { build } from "@etcd-ts/api/build";
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
 import type { Member } from "../member/member.js";
 import { serverVersion } from "../version.js";
-import { logViewOf } from "./log-view.js";
 
 export const memberViewPath = "/members/view";
 
@@ -35,7 +34,7 @@ export function trackMemberView(member: Member): () => MemberView {
       leader: String(member.leader),
       committedIndex: member.committedIndex,
       appliedIndex: member.appliedIndex,
-      log: logViewOf(member),
+      log: member.logView,
       demotedIds: member.membership.demotedIds().map(String),
       isQuarantined: member.quarantine.isActive,
       isDisputed: member.quarantine.data.isDisputed,

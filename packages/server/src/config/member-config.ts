@@ -12,47 +12,131 @@ export type TlsVersion = "TLS1.2" | "TLS1.3";
  * All that a member is configured with: flags, variables and file, checked and parsed. No field is optional, so that a
  * flag which is not passed on does not compile.
  */
-export interface MemberConfig extends BaseConfig {
+export interface MemberConfig {
+  readonly name: string;
+  /** Directory of the data. Not used when `memory` is set. */
+  readonly dataDir: string;
+  /** The WAL is kept in this directory, or within `dataDir` if it is undefined. */
+  readonly walDir: string | undefined;
+  /** Keep everything in memory. */
+  readonly memory: boolean;
   /** If it is not positive, the container's limit or the machine's memory applies. */
   readonly memoryLimitBytes: number;
 
+  readonly snapshotCount: number;
+  readonly snapshotCatchupEntries: number;
+  /** With 0, all segments are kept. */
+  readonly maxWals: number;
   /** With 0, the limit is 1 GB, or more if `maxWals` keeps more. */
   readonly maxWalBytes: number;
+  readonly heartbeatMs: number;
+  readonly electionMs: number;
+  readonly initialElectionTickAdvance: boolean;
+  readonly preVote: boolean;
+  readonly strictReconfigCheck: boolean;
+  readonly maxLearners: number;
   readonly followerPacing: boolean;
   readonly leaderPriority: number;
   readonly leaderTakeover: boolean;
   /** Whether the member serves clients while it is a learner. */
   readonly replica: boolean;
 
+  readonly listenPeerUrls: readonly MemberUrl[];
+  readonly listenClientUrls: readonly MemberUrl[];
+  /** When not empty, `listenClientUrls` serve gRPC only. */
+  readonly listenClientHttpUrls: readonly MemberUrl[];
+  readonly listenMetricsUrls: readonly MemberUrl[];
+  readonly initialAdvertisePeerUrls: readonly MemberUrl[];
+  readonly advertiseClientUrls: readonly MemberUrl[];
   /** Whether other processes that ask for it may listen at the same TCP ports. */
   readonly socketReusePort: boolean;
 
+  /** `name=url,…` unparsed, since a member that has data ignores it. */
+  readonly initialCluster: string;
+  readonly initialClusterState: "new" | "existing";
+  readonly initialClusterToken: string;
+  /** Domain whose SRV records name the first members; "" = none. */
+  readonly discoverySrv: string;
+  readonly discoverySrvName: string;
+  /** It is undefined if discovery is not used. */
+  readonly discovery: DiscoveryConfig | undefined;
+  readonly forceNewCluster: boolean;
   /** Without it, members are managed by hand. */
   readonly join: JoinConfig | undefined;
   /** Whether a voter without data may join the cluster that knows it. */
   readonly unsafeRejoin: boolean;
 
+  /** A negative value turns the quota off. */
+  readonly quotaBackendBytes: number;
+  readonly backendBatchIntervalMs: number;
+  readonly backendBatchLimit: number;
+  readonly unsafeNoFsync: boolean;
   /** The database is defragmented at start if that frees this many bytes; 0 turns that off. */
   readonly bootstrapDefragThresholdBytes: number;
 
+  readonly maxTxnOps: number;
+  readonly maxRequestBytes: number;
+  readonly maxConcurrentStreams: number;
   /** With 0, the memory decides the limit. */
   readonly maxClientConnections: number;
   /** 0 means no limit. */
   readonly maxConnectionsPerAddress: number;
+  readonly grpcKeepaliveMinTimeMs: number;
+  /** With 0, the server never pings. */
+  readonly grpcKeepaliveIntervalMs: number;
+  readonly grpcKeepaliveTimeoutMs: number;
+  readonly raftReadTimeoutMs: number;
+  readonly raftWriteTimeoutMs: number;
 
+  readonly featureGates: FeatureGates;
+  readonly autoCompaction: AutoCompaction;
   /** Compacts near a quota, defragments, and disarms NOSPACE. */
   readonly autoMaintenance: boolean;
-  /** If it is empty, authentication is left as it is. */
-  readonly initialRootPasswordFile: string;
   /** The number of milliseconds between two background checks of all rows; 0 means never. */
   readonly scrubIntervalMs: number;
+  /** With 0, the check never runs. */
+  readonly corruptCheckMs: number;
+  readonly compactHashCheckMs: number;
+  readonly compactionBatchLimit: number;
+  readonly compactionSleepIntervalMs: number;
+  readonly watchProgressNotifyIntervalMs: number;
+  /** With 0, the check never runs. */
+  readonly downgradeCheckMs: number;
+  readonly warningApplyMs: number;
+  readonly warningUnaryRequestMs: number;
 
+  readonly enableGrpcGateway: boolean;
+  /** Holding `*` = all. */
+  readonly cors: readonly string[];
+  /**
+   * `*` allows all hosts. An empty list allows local names if clients are served only on loopback addresses, and
+   * otherwise all hosts.
+   */
+  readonly hostWhitelist: readonly string[];
+  /** True adds histograms of gRPC handling times. */
+  readonly extensiveMetrics: boolean;
   readonly enableConsole: boolean;
   /** The metrics show this many of the largest prefixes. With 0, they are not measured. */
   readonly metricsLargestPrefixes: number;
 
+  readonly authToken: string;
+  readonly bcryptCost: number;
+  readonly authTokenTtlSeconds: number;
+  /** If it is empty, authentication is left as it is. */
+  readonly initialRootPasswordFile: string;
+
+  readonly clientTls: TlsFiles;
+  readonly peerTls: TlsFiles;
+  readonly selfSignedCertValidityYears: number;
+  /** The suites have Go's names. If the list is empty, the TLS library chooses. */
+  readonly cipherSuites: readonly string[];
+  readonly tlsMinVersion: TlsVersion;
+  readonly tlsMaxVersion: TlsVersion | undefined;
+
+  readonly log: LogConfig;
   /** `stderr` or a path; "" = none. */
   readonly auditLog: string;
+
   /** If it is empty, the member takes no backups. */
   readonly backupDir: string;
   /** If it is empty, no command copies the backups. */
@@ -77,101 +161,6 @@ export interface MemberConfig extends BaseConfig {
   readonly restoreTime: string;
   /** It is undefined if tracing is off. */
   readonly tracing: TracingConfig | undefined;
-}
-
-/** The settings that a program must give to `startMember`. A new field here would break those programs. */
-export interface BaseConfig {
-  readonly name: string;
-  /** Directory of the data. Not used when `memory` is set. */
-  readonly dataDir: string;
-  /** The WAL is kept in this directory, or within `dataDir` if it is undefined. */
-  readonly walDir: string | undefined;
-  /** Keep everything in memory. */
-  readonly memory: boolean;
-
-  readonly snapshotCount: number;
-  readonly snapshotCatchupEntries: number;
-  /** With 0, all segments are kept. */
-  readonly maxWals: number;
-  readonly heartbeatMs: number;
-  readonly electionMs: number;
-  readonly initialElectionTickAdvance: boolean;
-  readonly preVote: boolean;
-  readonly strictReconfigCheck: boolean;
-  readonly maxLearners: number;
-
-  readonly listenPeerUrls: readonly MemberUrl[];
-  readonly listenClientUrls: readonly MemberUrl[];
-  /** When not empty, `listenClientUrls` serve gRPC only. */
-  readonly listenClientHttpUrls: readonly MemberUrl[];
-  readonly listenMetricsUrls: readonly MemberUrl[];
-  readonly initialAdvertisePeerUrls: readonly MemberUrl[];
-  readonly advertiseClientUrls: readonly MemberUrl[];
-
-  /** `name=url,…` unparsed, since a member that has data ignores it. */
-  readonly initialCluster: string;
-  readonly initialClusterState: "new" | "existing";
-  readonly initialClusterToken: string;
-  /** Domain whose SRV records name the first members; "" = none. */
-  readonly discoverySrv: string;
-  readonly discoverySrvName: string;
-  /** It is undefined if discovery is not used. */
-  readonly discovery: DiscoveryConfig | undefined;
-  readonly forceNewCluster: boolean;
-
-  /** A negative value turns the quota off. */
-  readonly quotaBackendBytes: number;
-  readonly backendBatchIntervalMs: number;
-  readonly backendBatchLimit: number;
-  readonly unsafeNoFsync: boolean;
-
-  readonly maxTxnOps: number;
-  readonly maxRequestBytes: number;
-  readonly maxConcurrentStreams: number;
-  readonly grpcKeepaliveMinTimeMs: number;
-  /** With 0, the server never pings. */
-  readonly grpcKeepaliveIntervalMs: number;
-  readonly grpcKeepaliveTimeoutMs: number;
-  readonly raftReadTimeoutMs: number;
-  readonly raftWriteTimeoutMs: number;
-
-  readonly featureGates: FeatureGates;
-  readonly autoCompaction: AutoCompaction;
-  /** With 0, the check never runs. */
-  readonly corruptCheckMs: number;
-  readonly compactHashCheckMs: number;
-  readonly compactionBatchLimit: number;
-  readonly compactionSleepIntervalMs: number;
-  readonly watchProgressNotifyIntervalMs: number;
-  /** With 0, the check never runs. */
-  readonly downgradeCheckMs: number;
-  readonly warningApplyMs: number;
-  readonly warningUnaryRequestMs: number;
-
-  readonly enableGrpcGateway: boolean;
-  /** Holding `*` = all. */
-  readonly cors: readonly string[];
-  /**
-   * `*` allows all hosts. An empty list allows local names if clients are served only on loopback addresses, and
-   * otherwise all hosts.
-   */
-  readonly hostWhitelist: readonly string[];
-  /** True adds histograms of gRPC handling times. */
-  readonly extensiveMetrics: boolean;
-
-  readonly authToken: string;
-  readonly bcryptCost: number;
-  readonly authTokenTtlSeconds: number;
-
-  readonly clientTls: TlsFiles;
-  readonly peerTls: TlsFiles;
-  readonly selfSignedCertValidityYears: number;
-  /** The suites have Go's names. If the list is empty, the TLS library chooses. */
-  readonly cipherSuites: readonly string[];
-  readonly tlsMinVersion: TlsVersion;
-  readonly tlsMaxVersion: TlsVersion | undefined;
-
-  readonly log: LogConfig;
 }
 
 /** The settings of automatic membership. */
@@ -251,7 +240,7 @@ export interface LogConfig {
   readonly outputs: readonly LogOutput[];
   /** Applies to the one file among the outputs. Without it the file grows without limit. */
   readonly rotation: LogRotation | undefined;
-  /** @internal The credentials in the configured URLs, which the log hides. */
+  /** The credentials in the configured URLs, which the log hides. */
   readonly secrets?: readonly string[];
 }
 

@@ -40,7 +40,7 @@ export interface ApplierPorts {
   readonly machine: StateMachine;
   readonly membership: Membership;
   backend(): AppliedBackend;
-  /** @internal The change of membership at `index` is applied only after `done` has been called, in a later iteration. */
+  /** The change of membership at `index` is applied only after `done` has been called, in a later iteration. */
   secureCommit?(index: number, done: () => void): void;
   /** Puts a change into force in raft; `nodeId` 0 changes nothing. */
   applyConfChange(change: ConfChange): ConfState;
@@ -90,7 +90,7 @@ export class Applier {
    * nothing is thrown.
    */
   onFailure: (error: unknown) => boolean = () => false;
-  /** @internal Counts the slices of large entries after their first. */
+  /** Counts the slices of large entries after their first. */
   resumedSlices = 0;
   readonly #ports: ApplierPorts;
   /** It ends a slice too, since a unit takes much longer in a large index, or when it waits for the disk. */
@@ -169,7 +169,7 @@ export class Applier {
     if (this.#batches.length === 1 && !this.#scheduled) this.#run();
   }
 
-  /** @internal The entries are being appended to the log. The rows that they need are read while they replicate. */
+  /** The entries are being appended to the log. The rows that they need are read while they replicate. */
   expect(entries: readonly Entry[]): void {
     // A new leader's entries may replace others.
     if (this.#fetchesAhead.size > 0) for (const { index } of entries) this.#fetchesAhead.delete(index);

@@ -287,7 +287,7 @@ export class Consensus {
     this.#campaigns.peerDisconnected(id);
   }
 
-  /** @internal See `OwnRemoval.reported`. */
+  /** See `OwnRemoval.reported`. */
   removalReported(by: bigint): boolean {
     return this.#ownRemoval.reported(by);
   }

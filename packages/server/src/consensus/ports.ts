@@ -22,12 +22,10 @@ export interface ConsensusSettings {
   readonly walCatchUpBytesMax: number | undefined;
   /** See `MemoryPlan.raftLogBytes`. */
   readonly logMemoryBytesMax: number;
-  /** @internal See `MemoryPlan.writeRecordBytes`. */
+  /** See `MemoryPlan.writeRecordBytes`. */
   readonly writeRecordBytesMax: number;
   /** See `applyUnitsPerTurn`. */
   readonly applyUnitsPerTurn: number;
-  /** @deprecated Ignored: a member with peers never syncs its WAL on the event loop. */
-  readonly mayHoldUpPeers?: boolean;
   readonly pacing: PacingLimits;
   /** See `HeadStart`. */
   readonly hastensFirstElection: boolean;
@@ -44,7 +42,6 @@ export interface ConsensusParts {
   readonly raft: RawNode;
   readonly log: MemoryStorage;
   readonly wal: Wal;
-  /** @internal */
   readonly diskSpace?: DiskSpace;
   /** The index of the last snapshot record in the WAL. */
   readonly markedIndex: number;

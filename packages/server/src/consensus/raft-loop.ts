@@ -47,7 +47,7 @@ export interface RaftLoopEvents extends ProposalQueueEvents, WalQueueEvents, Pee
   failed(error: Error): void;
   /** Called first in each iteration, so that waiting reads can start a ReadIndex round. Returns their number. */
   beforeIteration(): number;
-  /** @internal While this is true the member does not campaign, and Raft's election timeout does not run. */
+  /** While this is true the member does not campaign, and Raft's election timeout does not run. */
   holdsElection?(): boolean;
   /** Whether reads are waiting for a round that could start now. */
   wantsIteration(): boolean;
@@ -179,7 +179,7 @@ export class RaftLoop {
     this.#traffic.pacing.sendHeld();
   }
 
-  /** @internal Has a leader send the entries and the commit index that it holds back, in the next iteration at the latest. */
+  /** Has a leader send the entries and the commit index that it holds back, in the next iteration at the latest. */
   stopPacing(): void {
     this.#traffic.pacing.release();
     this.#traffic.pacing.reset();
@@ -382,7 +382,7 @@ export class RaftLoop {
     for (const response of responses) if (response.to === self) this.#step(response);
   }
 
-  /** @internal Stops the loop and the member, unless they have stopped already. */
+  /** Stops the loop and the member, unless they have stopped already. */
   fail(error: unknown): void {
     if (this.#stopped) return;
     this.stop();

@@ -58,7 +58,7 @@ export class RequestIds {
     return scratch.getUint16(2) * 2 ** 32 + scratch.getUint32(4);
   }
 
-  /** @internal Returns the prefix of an id that another member made, and undefined for this member's. */
+  /** Returns the prefix of an id that another member made, and undefined for this member's. */
   otherMemberOf(id: bigint): number | undefined {
     scratch.setBigUint64(0, id);
     const prefix = scratch.getUint16(0);

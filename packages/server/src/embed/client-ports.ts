@@ -119,7 +119,7 @@ export class ClientPorts {
       audit,
     });
     const registry = new MetricsRegistry(member.metrics, {
-      queue: member.share.scheduler.queues.scrapes,
+      queue: member.scheduler.queues.scrapes,
       refresh: () => {
         member.refreshMetrics();
         pressure.refreshMetrics();
@@ -145,7 +145,7 @@ export class ClientPorts {
       lastHour: () => JSON.stringify(member.lastHour.report(env.clock.now())),
       times: (revisions) => JSON.stringify(revisionTimes(member.journal, revisions, env.clock.wallTime())),
       cluster: clusterSurvey(member, env.network),
-      consoleQueue: member.share.scheduler.queues.console,
+      consoleQueue: member.scheduler.queues.console,
       refusal: () => (this.#isServing ? (this.#gate.refusal ?? member.learner.refusal) : quarantineReason),
       isServing: () => this.#isServing,
     });

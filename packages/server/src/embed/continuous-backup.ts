@@ -29,13 +29,14 @@ export async function openContinuousBackup(
 ): Promise<MemberBackup | undefined> {
   const { backupUrl, backupRecipients: recipients, backupRetentionMs: keptMs, dataDir, memory } = config;
   if (backupUrl === "") return undefined;
-  const { ContinuousBackup, Repository } = await import("@etcd-ts/backup");
+  const { bufferDefault, ContinuousBackup, directoryAt, isolateDirectory, Repository, storeDigestOf } = await import(
+    "@etcd-ts/backup"
+  );
   // The directory for temporary files may be read-only, or in memory.
   const scratchParent = memory ? undefined : `${dataDir}/backup-scratch`;
   const { partBytes, memoryBytes } = bufferSizesOf(process, config);
   const repositoryOptions = { recipients, scratchParent, hasUnnamedScratch: true, partBytes };
   const repository = await Repository.open(backupUrl, repositoryOptions).catch(refuseUrl);
-  const { bufferDefault, directoryAt, isolateDirectory, storeDigestOf } = await import("@etcd-ts/backup");
   let releases: readonly (() => void)[] = [];
   const release = (): void => {
     for (const each of releases) each();

@@ -36,7 +36,6 @@ import { backgroundTasks, fullIntervalMs } from "./background-tasks.js";
 import type { ClientAccess } from "./client-ports.js";
 import { ClientSide } from "./client-side.js";
 import { openContinuousBackup } from "./continuous-backup.js";
-import { completeConfig, completeEnv, type GivenConfig, type GivenEnv } from "./deprecated.js";
 import { type EntryOptions, enterCluster } from "./enter-cluster.js";
 import { enableAuthentication, readRootPassword } from "./initial-root.js";
 import { MemberEnd } from "./member-end.js";
@@ -48,16 +47,19 @@ import { serveWaitingProbes } from "./waiting-probes.js";
 export interface Etcd {
   /** Where clients reach the member: the URLs it advertises, a port of 0 replaced by the one bound for it. */
   readonly clientUrls: readonly string[];
-  /** @deprecated It is an inner part of the server. Use a client. @hidden */
+  /** @internal */
   readonly member: Member;
   /** Drains calls, flushes, closes and releases the data directory. */
   close(): Promise<void>;
 }
 
+/** Without a network, one is made from the member's certificates. */
+type Platform = Omit<Env, "network"> & Partial<Pick<Env, "network">>;
+
 /** What a member is started with besides its configuration. */
 export interface StartOptions {
-  /** @deprecated It is an inner part of the server. Without a network, one is made from the member's certificates. @hidden */
-  readonly env?: GivenEnv;
+  /** @internal It replaces the ports on Node, for the program, the simulator and tests. */
+  readonly env?: Platform;
   /** The member could not go on; it serves no more requests. By default the process exits. */
   readonly onFailure?: (error: Error) => void;
   /** @internal The caller has logged the version and the settings. */
@@ -68,8 +70,8 @@ export interface StartOptions {
   readonly hasFileThreads?: boolean;
 }
 
-/** Starts a member and resolves when it is ready. Rejects with the fault that kept it from starting. @hidden */
-export async function startMember(given: GivenConfig, options: StartOptions = {}): Promise<Etcd> {
+/** Starts a member and resolves when it is ready. Rejects with the fault that kept it from starting. */
+export async function startMember(given: MemberConfig, options: StartOptions = {}): Promise<Etcd> {
   const hasRealDisk = !given.memory && (options.env === undefined || options.env.disk instanceof NodeDisk);
   if (!hasRealDisk || options.hasFileThreads === true) return runWithLogs(given, options);
   const release = once(async () => fileThreads.release());
@@ -84,21 +86,20 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
 }
 
 /** Closes the logs that it has opened when the member is closed or fails to start. */
-async function runWithLogs(given: GivenConfig, options: StartOptions): Promise<Etcd> {
-  let config = completeConfig(given);
+async function runWithLogs(given: MemberConfig, options: StartOptions): Promise<Etcd> {
+  let config = given;
   const { log, memoryLimitBytes } = config;
   const env = options.env ?? createNodeEnv({ logLevel: log.level, log, memoryLimitBytes });
   const closeLog = async (): Promise<unknown> => env === options.env || env.logger.close?.();
-  const platform = completeEnv(env);
   const reopener = new Reopener({
-    clock: platform.clock,
+    clock: env.clock,
     closeMsMax: requestTimeoutMs(config),
     open: async (opening) => {
       const surroundings = await worldOf(config, env);
       config = configToReopen(config, surroundings.access.ports);
       return runMember(surroundings, options, opening);
     },
-    failed: (error) => new MemberEnd(platform, { onFailure: options.onFailure, close: async () => {} }).failed(error),
+    failed: (error) => new MemberEnd(env, { onFailure: options.onFailure, close: async () => {} }).failed(error),
   });
   try {
     await reopener.start();
@@ -277,11 +278,10 @@ interface Surroundings {
  * certificates read. So whatever is wrong with those is said before there are data, which a corrected configuration
  * would have to fit.
  */
-async function worldOf(given: MemberConfig, env: GivenEnv): Promise<Surroundings> {
-  const platform = completeEnv(env);
+async function worldOf(given: MemberConfig, platform: Platform): Promise<Surroundings> {
   const rootPassword = await readRootPassword(platform, given);
   const certified = await withSelfSigned(given, platform.logger);
-  const givenNetwork = env.network;
+  const givenNetwork = platform.network;
   const ports = await bindPorts(givenNetwork === undefined ? certified : { ...certified, listenPeerUrls: [] });
   try {
     const config = await withDiscoveredCluster(platform, certified);

@@ -72,7 +72,7 @@ export interface ClientHandlerParts extends HandlerParts {
   readonly gateway: MemberHandler | undefined;
   /** It is undefined with `--enable-console=false`. */
   readonly console: MemberHandler | undefined;
-  /** @internal What the member has seen of its own work. */
+  /** What the member has seen of its own work. */
   readonly progress?: (options: { readonly isFresh: boolean }) => ProgressView;
 }
 

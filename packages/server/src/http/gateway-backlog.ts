@@ -9,9 +9,8 @@ export interface GatewayBudget {
   readonly responseGate: Pick<ResponseGate, "add" | "holders">;
   /** Called when responses are given up because their client does not read. */
   reportUnread(peer: PeerInfo): void;
-  /** @internal Limits the request bodies that are being received or converted. */
+  /** Limits the request bodies that are being received or converted. */
   readonly partialMessages?: UploadBudget;
-  /** @internal */
   reportLimit?(limit: "partial-messages", address: string): void;
 }
 

@@ -14,9 +14,9 @@ export interface MemoryPlan {
   readonly commitBytes: number;
   /** The requests that wait in any one queue. */
   readonly queueBytes: number;
-  /** @internal The results of writes with an id, which are kept for their repeats. */
+  /** The results of writes with an id, which are kept for their repeats. */
   readonly writeRecordBytes: number;
-  /** @internal The changes that a continuous backup holds, and the parts that it is uploading. */
+  /** The changes that a continuous backup holds, and the parts that it is uploading. */
   readonly backupBytes: number;
 }
 

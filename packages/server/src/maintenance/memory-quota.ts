@@ -14,7 +14,7 @@ export interface MemoryLimits {
   readonly totalBytes: number;
   /** The size limit of V8's heap. */
   readonly heapBytes: number;
-  /** @internal Whether the member may run a continuous backup. */
+  /** Whether the member may run a continuous backup. */
   readonly hasBackup?: boolean;
 }
 

@@ -39,7 +39,6 @@ export interface LeasePorts {
 export interface LeaseForwarding {
   renew(id: bigint, done: (result: RenewOutcome) => void, options?: RenewOptions): void;
   timeToLive(id: bigint, keys: boolean, done: (result: TimeToLiveOutcome) => void): void;
-  /** @internal */
   readonly unanswered?: RenewalWaits;
 }
 
@@ -71,7 +70,7 @@ export class Leases {
     this.#ports = ports;
   }
 
-  /** @internal See `RenewalWaits.sinceMs`. */
+  /** See `RenewalWaits.sinceMs`. */
   get unansweredSinceMs(): number | undefined {
     return this.#ports.forward?.unanswered?.sinceMs;
   }
@@ -89,7 +88,7 @@ export class Leases {
     this.#renewAsLeader(id, done, () => done({ refusal: notPrimary }));
   }
 
-  /** @internal As `renewHere`, but gives undefined if the renewal would have to wait for an entry. */
+  /** As `renewHere`, but gives undefined if the renewal would have to wait for an entry. */
   renewWithoutWaiting(id: bigint, done: (result: RenewOutcome | undefined) => void): void {
     const noResult = (): void => done(undefined);
     this.#renewAsLeader(id, done, noResult, noResult);

@@ -35,23 +35,23 @@ import type { PreferencePeers } from "./preferred-leader.js";
 
 /** No field is optional, so that `bootstrap.ts` cannot forget one. */
 export interface MemberSettings extends ConsensusSettings {
+  /** The value of `--memory`. */
+  readonly isInMemory: boolean;
   /** A negative value turns the quota off. */
   readonly quotaBackendBytes: number;
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
-  /** @internal Hashes the compactions of a small database as those of a large one, so that the simulator runs that code. */
+  /** Hashes the compactions of a small database as those of a large one, so that the simulator runs that code. */
   readonly detachesAllHashes: boolean | undefined;
   readonly autoCompaction: AutoCompaction;
-  /** @internal */
   readonly leaderPriority: number;
-  /** @internal */
   readonly leaderTakeover: boolean;
   /** The thresholds above which an apply or a read, and a unary call, are logged as slow. */
   readonly warningApplyMs: number;
   readonly warningUnaryRequestMs: number;
-  /** @internal The value of `--replica`. */
+  /** The value of `--replica`. */
   readonly replica: boolean;
-  /** @internal The value of `--max-learners`, for the metrics. */
+  /** The value of `--max-learners`, for the metrics. */
   readonly maxLearners: number;
 }
 
@@ -81,11 +81,10 @@ export interface PeerTransport {
   /** Reports whether every URL of a peer refuses a new connection. */
   probe?(id: bigint, done: (isRefused: boolean) => void): void;
   /**
-   * @internal Whether a peer takes part in safe retries, as its last stream said; undefined before it had one. Without an id:
+   * Whether a peer takes part in safe retries, as its last stream said; undefined before it had one. Without an id:
    * false if any peer does not.
    */
   supportsRetries?(id?: bigint): boolean | undefined;
-  /** @internal */
   readonly preference?: PreferencePeers;
   readonly leases: LeaseForwarding;
   /** Asks the leader to promote a learner. */
@@ -130,7 +129,7 @@ export interface MemberParts extends MemberState {
   readonly watch: Omit<WatchHubOptions, "onWork">;
   readonly received: ReceivedSnapshots;
   readonly defragmentation: Defragmentation;
-  /** @internal Everything that builds a second database shares this. */
+  /** Everything that builds a second database shares this. */
   readonly diskSpace?: DiskSpace;
   readonly repairFiles?: RepairFiles;
   /** Without it the index has no checkpoint. */

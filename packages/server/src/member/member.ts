@@ -1,11 +1,11 @@
 /**
  * A running member, as its services and its peers use it. This class only presents the modules that
- * `member-runtime.ts` builds and connects. Its shape was released, so it keeps every method that it has had.
+ * `member-runtime.ts` builds and connects.
  *
  * Source: etcd server/etcdserver/server.go, v3_server.go.
  */
 
-import type { AutoMembershipView, ProgressView } from "@etcd-ts/api";
+import type { AutoMembershipView, LogView, ProgressView } from "@etcd-ts/api";
 import { type InternalField, limits, type Reason } from "@etcd-ts/api";
 import type { ServerCall } from "@etcd-ts/grpc";
 import type { ConfChange, Message, Status } from "@etcd-ts/raft";
@@ -18,7 +18,6 @@ import {
   type Lessor,
   type Membership,
   type Mvcc,
-  type SlicedRead,
   type WatchHub,
 } from "@etcd-ts/store";
 import type { Authentication } from "../auth/authentication.js";
@@ -36,15 +35,13 @@ import type { Standing } from "../quarantine/data-state.js";
 import type { Quarantine } from "../quarantine/quarantine.js";
 import type { Refusal } from "../refusal.js";
 import type { Retries } from "../retries/retries.js";
-import { TurnShare } from "../scheduler/iteration-budget.js";
-import { sliceUnits } from "../scheduler/limits.js";
 import type { Scheduler } from "../scheduler/scheduler.js";
-import { runSlices } from "../scheduler/slices.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import type { DatabaseDamagedError } from "../storage/checksums/damage.js";
 import type { ImageMaker } from "../storage/snapshot/image-maker.js";
 import type { StateJournal } from "../storage/state-journal.js";
 import type { FlushQueue } from "./flush-queue.js";
+import { lastEntryOf } from "./last-entry.js";
 import type { LearnerMonitor } from "./learner-monitor.js";
 import type { Leases } from "./leases.js";
 import type { MemberDatabase } from "./member-database.js";
@@ -59,7 +56,7 @@ import type { SnapshotInstaller } from "./snapshot-installer.js";
 /** Source: etcd server.go HealthInterval. */
 const healthIntervalMs = 5000;
 
-/** A running member: its state, and the requests that it serves. @hidden */
+/** A running member: its state, and the requests that it serves. */
 export class Member {
   readonly clusterId: bigint;
   readonly memberId: bigint;
@@ -87,29 +84,25 @@ export class Member {
   readonly headers: MemberHeaders;
   /** Serves the reads and writes of clients. */
   readonly requests: Requests;
-  /** @internal */
   readonly retries: Retries;
-  /** @internal */
   readonly learner: LearnerMonitor;
-  /** @internal */
   readonly preferredLeader: PreferredLeader;
   /** Called on the leader with the revision after the revoke. */
   onLeaseExpired: ((id: bigint, revision: number) => void) | undefined;
   onTxnRan: ((call: ServerCall, succeeded: boolean) => void) | undefined;
-  /** @internal Called after an entry or a snapshot has changed the members. */
+  /** Called after an entry or a snapshot has changed the members. */
   onMembershipChanged: (() => void) | undefined;
   /** It is set when the member runs with `--join`. */
   autoMembership?: () => AutoMembershipView;
-  /** @internal It is set once the member has client ports. */
+  /** It is set once the member has client ports. */
   progress?: () => ProgressView;
   readonly scheduler: Scheduler;
-  /** @deprecated Use `scheduler`. */
-  readonly share: TurnShare;
   readonly slow: SlowRequests;
   readonly #parts: MemberParts;
   readonly #runtime: MemberRuntime;
   readonly #database: MemberDatabase;
   readonly #consensus: Consensus;
+  #leaderChangedMs: number;
 
   constructor(parts: MemberParts) {
     const runtime = new MemberRuntime(parts, {
@@ -146,46 +139,15 @@ export class Member {
     this.leases = runtime.leases;
     this.learner = runtime.learner;
     this.preferredLeader = runtime.preferredLeader;
-    this.share = new TurnShare(this.scheduler);
     this.headers = new MemberHeaders(parts, () => this.appliedTerm);
     this.ids = this.#consensus.ids;
     this.retries = this.#consensus.retries;
     this.images = this.#database.images;
     this.journal = this.#database.journal;
-  }
-
-  // These members remain for programs that were written against earlier releases.
-
-  /** @deprecated Use `headers.parts`. */
-  get headerParts(): MemberHeaders["parts"] {
-    return this.headers.parts;
-  }
-
-  /** @deprecated Use `quotaBytes`. */
-  get quota(): MemberParts["quota"] {
-    return this.#parts.quota;
-  }
-
-  /** @deprecated It has no effect: a member flushes the responses of every `GrpcServer` in its process. */
-  setAnswerFlush(_flush: () => void): void {}
-
-  /** @deprecated Use `auth.refuseRange`. This judges every call as that of a client without credentials. */
-  authorizeRange(_call: unknown, _key: Uint8Array, _rangeEnd: Uint8Array): Reason | undefined {
-    return this.auth.refuseStranger({ username: "", authRevision: 0 });
-  }
-
-  /** @deprecated Use `requests.inSlices`. */
-  runSliced<Result>(read: SlicedRead<Result>, done: (result: Result) => void): () => void {
-    const giveUp = runSlices(this.clock, () => read.step(sliceUnits), done);
-    return () => {
-      giveUp();
-      read.cancel();
-    };
-  }
-
-  /** @deprecated The member raises the alarm itself when its quota is exceeded. */
-  raiseNoSpace(done: () => void): void {
-    this.#runtime.ownRequests.raiseNoSpace(done);
+    this.#leaderChangedMs = this.clock.now();
+    this.onLeaderChange(() => {
+      this.#leaderChangedMs = this.clock.now();
+    });
   }
 
   // Lifecycle.
@@ -201,7 +163,7 @@ export class Member {
     return this.#consensus.leadership.resign();
   }
 
-  /** @internal Like `resign`, and tells the next leader not to hand leadership back. */
+  /** Like `resign`, and tells the next leader not to hand leadership back. */
   resignToStop(): Promise<void> {
     return this.#runtime.resignToStop();
   }
@@ -256,7 +218,7 @@ export class Member {
     return this.#consensus.leadership.isChangingLeader;
   }
 
-  /** @internal Whether this member is a replica that has heard from no leader for several election timeouts. */
+  /** Whether this member is a replica that has heard from no leader for several election timeouts. */
   get isIsolatedReplica(): boolean {
     return this.#consensus.isIsolated && this.isReplica;
   }
@@ -265,7 +227,7 @@ export class Member {
     return this.membership.member(this.memberId)?.isLearner ?? false;
   }
 
-  /** @internal Whether this member is a learner that was started to serve clients. */
+  /** Whether this member is a learner that was started to serve clients. */
   get isReplica(): boolean {
     return this.learner.isReplica;
   }
@@ -278,7 +240,6 @@ export class Member {
     return this.#consensus.applier.index;
   }
 
-  /** @internal */
   get term(): number {
     return this.#parts.raft.term;
   }
@@ -320,17 +281,17 @@ export class Member {
     return this.#database.database.openReads;
   }
 
-  /** @internal See `WaitSample.waitMs`. */
+  /** See `WaitSample.waitMs`. */
   get oldestWaitMs(): number {
     return this.#consensus.waits.latest.waitMs;
   }
 
-  /** @internal See `Waits.recentWritesMs`. */
+  /** See `Waits.recentWritesMs`. */
   get recentLogWritesMs(): readonly number[] | undefined {
     return this.#consensus.waits.recentWritesMs(this.clock.now());
   }
 
-  /** @internal Whether a write to the WAL is under way. */
+  /** Whether a write to the WAL is under way. */
   get isWritingLog(): boolean {
     return this.#parts.wal.isFlushing;
   }
@@ -343,6 +304,15 @@ export class Member {
   /** Returns what consensus knows: terms, indexes, who leads. */
   raftStatus(): Status {
     return this.#consensus.status();
+  }
+
+  /** Where the durable log ends, and for how long there has been no leader. A recovery is planned by those. */
+  get logView(): LogView | undefined {
+    // A member in memory cannot be the source of a recovery, because it would open again without its data.
+    if (this.settings.isInMemory) return undefined;
+    const sinceMs = Math.max(this.#leaderChangedMs, this.metrics.strangers.startedMs);
+    const leaderlessMs = this.leader === 0n ? this.clock.now() - sinceMs : 0;
+    return { ...lastEntryOf(this.#parts.log), leaderlessTimeouts: Math.floor(leaderlessMs / this.electionTimeoutMs) };
   }
 
   /** Brings the metrics up to date that mirror a state. */
@@ -378,7 +348,7 @@ export class Member {
     return computeMemberId((bytes) => this.digest.sha1(bytes), { peerUrls, clusterToken: "", unixSeconds });
   }
 
-  /** @internal Whether a member has responded to this leader within an election timeout. */
+  /** Whether a member has responded to this leader within an election timeout. */
   hasHeardFrom(id: bigint): boolean {
     return this.#consensus.leadership.hasHeardFrom(id);
   }
@@ -394,16 +364,7 @@ export class Member {
   }
 
   /** Asks the leader to promote a learner. */
-  forwardPromotion(promotion: Promotion, done: (result: Promoted) => void): void;
-  /** @deprecated Give a `Promotion`. */
-  forwardPromotion(id: bigint, done: (refusal: Refusal | undefined) => void): void;
-  forwardPromotion(promotion: Promotion | bigint, respond: (result: never) => void): void {
-    if (typeof promotion === "bigint") {
-      const refused = respond as (refusal: Refusal | undefined) => void;
-      const asked = { id: promotion, token: undefined };
-      return this.forwardPromotion(asked, (result) => refused("refusal" in result ? result.refusal : undefined));
-    }
-    const done = respond as (result: Promoted) => void;
+  forwardPromotion(promotion: Promotion, done: (result: Promoted) => void): void {
     const { transport } = this.#parts;
     if (transport === undefined) done({ refusal: "noLeader" });
     else transport.promote(promotion, done);
@@ -502,7 +463,7 @@ export class Member {
     this.#consensus.peerDisconnected(id);
   }
 
-  /** @internal A peer has refused this member as removed. Returns whether a call was waiting for that removal. */
+  /** A peer has refused this member as removed. Returns whether a call was waiting for that removal. */
   removalReported(by: bigint): boolean {
     return this.#consensus.removalReported(by);
   }

@@ -14,9 +14,8 @@ export interface RequestContext {
   readonly call?: { readonly path: string; readonly peer: { readonly address: string } } & SendingCall;
   /** The monotonic time at which the request arrived. */
   readonly arrivedMs: number;
-  /** @internal See `TimedCall`. */
+  /** See `TimedCall`. */
   readonly timeoutMs?: number | undefined;
-  /** @internal */
   readonly startedMs?: number | undefined;
   /** The current caller: a token's user may change while a call waits. Undefined if its token is not valid. */
   readonly caller: Caller | undefined;
@@ -26,11 +25,11 @@ export interface RequestContext {
   readonly ended: boolean;
   /** It is set while its write is proposed and has no result. It may then be applied although the call has ended. */
   isProposed?: boolean;
-  /** @internal It is set once the overload rule has let its write in, so that the rule is asked only once. */
+  /** It is set once the overload rule has let its write in, so that the rule is asked only once. */
   isLetIn?: boolean;
-  /** @internal It is set for a write with an id. */
+  /** It is set for a write with an id. */
   readonly attempt?: Attempt | undefined;
-  /** @internal See `Writer`. */
+  /** See `Writer`. */
   readonly awaitsElection?: boolean;
   /** Whether the response budget allows one more response. */
   readonly hasRoom: boolean;

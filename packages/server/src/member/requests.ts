@@ -48,11 +48,11 @@ export interface Read {
  * closure for each of its parts.
  */
 export interface ShortRead<Result> extends Read {
-  /** @internal Fetches the rows that `read` needs. */
+  /** Fetches the rows that `read` needs. */
   fetch?(fetches: Fetches): void;
   read(): Result | Refused;
   answer(result: Result): void;
-  /** @internal What `answer` has sent. */
+  /** What `answer` has sent. */
   readonly responseBytes?: number;
 }
 
@@ -60,7 +60,7 @@ export interface ShortRead<Result> extends Read {
 export interface LongRead<Result> extends Read {
   readonly type: ReadType;
   start(): SlicedRead<Result | Refused>;
-  /** @internal Whether it probably reads more than so many keys. */
+  /** Whether it probably reads more than so many keys. */
   exceeds?(keys: number): boolean;
 }
 

@@ -108,7 +108,7 @@ export class LastHour {
     this.#longestDelayMs = 0;
   }
 
-  /** @internal How many long pauses of the process have ended in the time of one sample. It counts up to two. */
+  /** How many long pauses of the process have ended in the time of one sample. It counts up to two. */
   recentPauses(nowMs: number): number {
     return this.#pausesEndedMs.filter((endedMs) => nowMs - endedMs <= intervalMs).length;
   }

@@ -88,14 +88,12 @@ export class MemberMetrics {
   /** 1 when on: `with(name, stage)`. */
   readonly featureEnabled: LabelledNumbers = new LabelledNumbers();
 
-  /** @internal For doctor and the console. It is no series, because anybody can choose its ids. */
+  /** For doctor and the console. It is no series, because anybody can choose its ids. */
   readonly strangers: StrangerCounts = new StrangerCounts();
 
-  /** @internal The member's rows of the table of resources. */
+  /** The member's rows of the table of resources. */
   resources: () => readonly ResourceUse[] = () => [];
-  /** @internal */
   uptimeSeconds: () => number = () => 0;
-  /** @internal */
   settings: Settings = {};
 
   /** `with(quota, resource)`, and for violations `with(quota, mode)`. */
@@ -109,20 +107,16 @@ export class MemberMetrics {
   hasLeader = 0;
   isLeader = 0;
   isLearner = 0;
-  /** @internal */
   maxLearners = 0;
-  /** @internal */
   isReplica = 0;
-  /** @internal */
   replicaLagSeconds = 0;
-  /** @internal */
   replicaShortage = "";
   leaderChanges = 0;
   /** The label is the reason. */
   readonly learnerPromoteFailures: LabelledNumbers = new LabelledNumbers();
   learnerPromoteSuccesses = 0;
   heartbeatSendFailures = 0;
-  /** @internal Changes of leader that this member has begun by itself, by reason. */
+  /** Changes of leader that this member has begun by itself, by reason. */
   readonly handovers: Record<"cut-link" | "priority" | "slow-leader" | "stalled-wal", number> = {
     "cut-link": 0,
     priority: 0,
@@ -134,13 +128,10 @@ export class MemberMetrics {
   proposalsApplied = 0;
   proposalsPending = 0;
   proposalsFailed = 0;
-  /** @internal See docs/internals/retries.md for these four. */
+  /** See docs/internals/retries.md for these four. */
   proposalsRepeated = 0;
-  /** @internal */
   writesDeduplicated = 0;
-  /** @internal */
   writeRecordBytes = 0;
-  /** @internal */
   writeRecordsEvicted = 0;
   slowReadIndexes = 0;
   readIndexesFailed = 0;

@@ -12,7 +12,6 @@ export interface LocalIdentity {
   readonly clusterId: bigint;
   /** Own advertised peer URLs. */
   peerUrls(): readonly string[];
-  /** @internal */
   readonly leaderPriority?: number | undefined;
 }
 

@@ -31,9 +31,7 @@ export interface PeerNetworkOptions {
   readonly clusterId: bigint;
   readonly advertisedUrls: readonly string[];
   readonly electionMs: number;
-  /** @internal */
   readonly heartbeatMs?: number;
-  /** @internal */
   readonly leaderPriority: number;
   readonly requestTimeoutMs: number;
   /** Milliseconds that another member may send nothing, or take nothing, while it is waited for. */
@@ -158,7 +156,6 @@ export class PeerNetwork implements PeerTransport {
     };
   }
 
-  /** @internal */
   get preference(): PreferencePeers {
     const { env, clusterId, electionMs: timeoutMs } = this.#options;
     const transport = this.#transport;
@@ -191,7 +188,7 @@ export class PeerNetwork implements PeerTransport {
     this.#transport.addPeer(id, peerUrls);
   }
 
-  /** @internal Dials a member at these URLs, until the member table changes them. */
+  /** Dials a member at these URLs, until the member table changes them. */
   updatePeer(id: bigint, peerUrls: readonly string[]): void {
     this.#transport.updatePeer(id, peerUrls);
   }
@@ -201,12 +198,12 @@ export class PeerNetwork implements PeerTransport {
     this.#requiredEntry = committed;
   }
 
-  /** @internal The messages that pass this test go to `ignored`, and not to Raft. */
+  /** The messages that pass this test go to `ignored`, and not to Raft. */
   ignore(test: (message: Message) => boolean, ignored: (message: Message) => void): void {
     this.#ignoring = { test, ignored };
   }
 
-  /** @internal The learners that pass this test get their snapshots as promptly as voters. */
+  /** The learners that pass this test get their snapshots as promptly as voters. */
   expectVoters(test: (id: bigint) => boolean): void {
     this.#isFutureVoter = test;
   }

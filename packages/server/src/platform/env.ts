@@ -18,7 +18,7 @@ export interface NodeEnvOptions {
   readonly logLevel?: LogLevelName;
   /** The rest of the log's settings; JSON lines on standard error unless given. */
   readonly log?: Omit<LogConfig, "level">;
-  /** @internal The value of `--memory-limit-bytes`. */
+  /** The value of `--memory-limit-bytes`. */
   readonly memoryLimitBytes?: number | undefined;
 }
 

@@ -30,7 +30,7 @@ export interface QuarantinePorts {
   /** Returns what the leader knows of the other members. */
   progress(): Status["progress"];
   isConnected(id: bigint): boolean;
-  /** @internal See `LeadershipPorts.successor`. */
+  /** See `LeadershipPorts.successor`. */
   successor?(ids: readonly bigint[]): bigint | undefined;
   /** Calls `done` when the transfer has succeeded or failed. */
   moveLeader(to: bigint, done: () => void): void;
@@ -67,12 +67,11 @@ export class Quarantine {
     this.#hasFailedChecksum = ports.data.finding?.kind === "checksum";
   }
 
-  /** @internal The durable state of the data. */
+  /** The durable state of the data. */
   get data(): DataStateKeeper {
     return this.#ports.data;
   }
 
-  /** @internal */
   may(action: DataAction): boolean {
     return permits(this.data.state, action, { isAlarmed: this.#alarmed().includes(this.#ports.memberId) });
   }

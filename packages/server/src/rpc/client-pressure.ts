@@ -34,7 +34,6 @@ export function createPressureMetrics(): PressureMetrics {
 export class ClientPressure implements PlacesObserver, ResponseBudget {
   /** Counts the responses that are held for clients. */
   readonly responseGate: ResponseGate;
-  /** @internal */
   readonly partialMessages: UploadBudget;
   readonly #env: Pick<Env, "clock" | "logger">;
   readonly #metrics: PressureMetrics;

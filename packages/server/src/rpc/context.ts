@@ -35,9 +35,7 @@ export interface ResponseBudget {
 export class Context implements RequestContext {
   readonly call: ServerCall;
   isProposed = false;
-  /** @internal */
   isLetIn = false;
-  /** @internal */
   attempt: Attempt | undefined = undefined;
   readonly #member: ContextMember;
   readonly #credentials: Credentials;
@@ -87,12 +85,10 @@ export class Context implements RequestContext {
     return this.call.arrivedMs;
   }
 
-  /** @internal */
   get timeoutMs(): number | undefined {
     return this.call.timeoutMs;
   }
 
-  /** @internal */
   get startedMs(): number | undefined {
     return this.call.startedMs;
   }
@@ -104,8 +100,6 @@ export class Context implements RequestContext {
   /**
    * A call without a deadline keeps the member's timeout, as in etcd. So does an attempt with a position, because its client sends
    * it again, perhaps to a member that has a leader.
-   *
-   * @internal
    */
   get awaitsElection(): boolean {
     const { call, attempt } = this;

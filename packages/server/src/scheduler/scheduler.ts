@@ -18,7 +18,7 @@ export interface WorkQueue extends EarlierQueue {
   readonly isFull: boolean;
   /** Whether a new request of the flow must be refused. Work that has begun is never refused. */
   rejects(flow: Flow): boolean;
-  /** @internal For `Overload.begins`. */
+  /** For `Overload.begins`. */
   waitingBeside(flow: Flow): OthersWaiting;
   /** Does the work at once if the budget allows, and else queues it; it keeps `keptBytes` in memory meanwhile. */
   run(work: () => void, keptBytes?: number, flow?: Flow): void;
@@ -45,11 +45,10 @@ export function schedulerOf(clock: object): Scheduler | undefined {
 
 export class Scheduler {
   readonly queues: Readonly<Record<WorkQueueName, WorkQueue>>;
-  /** @internal */
   readonly budget: TimeBudget;
-  /** @internal See `MemoryPlan.queueBytes`. */
+  /** See `MemoryPlan.queueBytes`. */
   readonly queueBytesMax: number | undefined;
-  /** @internal Counts the work that was queued in `bulk`. */
+  /** Counts the work that was queued in `bulk`. */
   bulkSlices = 0;
   readonly #clock: SchedulerClock;
   readonly #lanes: Lane[] = [];

@@ -96,12 +96,12 @@ export class StateJournal implements BackendObserver {
     return this.#id;
   }
 
-  /** @internal Of the runs that this one continues, newest first. The member has all that they have applied. */
+  /** Of the runs that this one continues, newest first. The member has all that they have applied. */
   get earlierIds(): readonly bigint[] {
     return this.#earlierIds;
   }
 
-  /** @internal What the next run takes as `earlierIds`. A backup cannot have an id that nobody has asked for. */
+  /** What the next run takes as `earlierIds`. A backup cannot have an id that nobody has asked for. */
   get idsForNextRun(): readonly bigint[] {
     return this.#id === undefined ? this.#earlierIds : [this.#id, ...this.#earlierIds].slice(0, earlierIdsMax);
   }

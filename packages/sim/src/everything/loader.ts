@@ -10,6 +10,7 @@ import { readFileSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import { compileFunction } from "node:vm";
+import type { startMember } from "@etcd-ts/server/internal";
 import { compileModule } from "../regression/compile.js";
 import { packagesDirectory } from "../regression/copy.js";
 
@@ -21,7 +22,7 @@ export interface Host {
 }
 
 export interface Entries {
-  readonly etcd: Pick<typeof import("@etcd-ts/server"), "startMember">;
+  readonly etcd: { readonly startMember: typeof startMember };
   readonly etcdctl: typeof import("@etcd-ts/ctl");
   readonly backup: typeof import("@etcd-ts/backup");
 }

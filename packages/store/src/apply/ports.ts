@@ -97,8 +97,8 @@ export interface AuthPort extends Restorable {
   refuseStranger(sender: Sender): Reason | undefined;
   /** Checks the permissions that an operation needs. Local reads and applied entries use the same rule. */
   refuse(sender: Sender, operation: Operation, leases: LeaseKeys): Reason | undefined;
-  /** The same for a large transaction, in slices. Without it, `refuse` is used. */
-  refuseTxnTask?(
+  /** The same for a large transaction, in slices. */
+  refuseTxnTask(
     sender: Sender,
     txn: TxnRequest,
     leases: Pick<LeaseTable, "keysTask"> | undefined,

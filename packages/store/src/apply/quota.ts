@@ -43,7 +43,7 @@ export function costOfLeaseGrant(_request: LeaseGrantRequest): number {
 export class Quota {
   /** Set while the member has no memory for more keys or leases. */
   isOutOfMemory = false;
-  /** @internal A member without a vote enforces no quota: the voters decide what the cluster accepts. */
+  /** A member without a vote enforces no quota: the voters decide what the cluster accepts. */
   isEnforced: () => boolean = () => true;
   readonly #limitBytes: number;
 
@@ -59,7 +59,7 @@ export class Quota {
     return (!this.isOutOfMemory && this.fits(backend, cost)) || !this.isEnforced();
   }
 
-  /** @internal Whether the data and so many more bytes are within the storage quota. */
+  /** Whether the data and so many more bytes are within the storage quota. */
   fits(backend: Backend, cost: number): boolean {
     return (backend.dataBytes?.() ?? backend.sizeInUseBytes()) + cost < this.#limitBytes;
   }

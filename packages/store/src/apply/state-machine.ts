@@ -51,7 +51,6 @@ import { runSmallTxn, type TxnPorts, txnTask } from "../txn/execute-txn.js";
 import { decodeTxnTask, smallTxnBytesMax } from "../txn/large-txn.js";
 import type { Refused, TxnResult } from "../txn/outcome.js";
 import { type Applied, readApplied } from "./applied.js";
-import { type RequestAuthPort, toAuthPort } from "./deprecated.js";
 import { fetchForEntry } from "./fetch-entry.js";
 import type { DoneOutcome, Outcome } from "./outcome.js";
 import type { AlarmTable, AuthPort, LeaseTable, MembershipTable, Operation } from "./ports.js";
@@ -72,11 +71,9 @@ export interface ApplyOptions {
   readonly shouldApply: boolean;
   /** Whether a caller on this member waits for the result of the request with this id. */
   readonly wantsResult: (id: bigint) => boolean;
-  /**
-   * @internal Set if no caller waits but the result is kept for later: the most that a transaction's ranges may cost.
-   */
+  /** Set if no caller waits but the result is kept for later: the most that a transaction's ranges may cost. */
   readonly keptRangeBudget?: Budget | undefined;
-  /** @internal If the caller waits for these before it calls `resume`, an entry fetches the rows that `fetchAhead` cannot know. */
+  /** If the caller waits for these before it calls `resume`, an entry fetches the rows that `fetchAhead` cannot know. */
   readonly fetches?: Fetches | undefined;
   /** Monotonic milliseconds; only local lease expiry sees it. */
   readonly nowMs: number;
@@ -88,7 +85,7 @@ export interface StateMachineOptions {
   readonly leases: LeaseTable;
   readonly alarms: AlarmTable;
   readonly membership: MembershipTable;
-  readonly auth: AuthPort | RequestAuthPort;
+  readonly auth: AuthPort;
   readonly quota: Quota;
   /** Feature gate `LeaseCheckpointPersist`; a cluster version of 3.6 or more persists checkpoints anyway. */
   readonly persistsCheckpoints?: boolean;
@@ -133,7 +130,7 @@ export class StateMachine {
     this.#leases = options.leases;
     this.#alarms = options.alarms;
     this.#membership = options.membership;
-    this.#auth = toAuthPort(options.auth);
+    this.#auth = options.auth;
     this.#quota = options.quota;
     this.#persistsCheckpoints = options.persistsCheckpoints ?? false;
     this.#applied = readApplied(options.backend);
@@ -222,7 +219,7 @@ export class StateMachine {
     return this.#finish(running.index, running.term, step.value);
   }
 
-  /** @internal Fetches the rows of the single keys that an entry names, if it may read them. `apply` does not. */
+  /** Fetches the rows of the single keys that an entry names, if it may read them. `apply` does not. */
   fetchAhead(entry: AppliedEntry, fetches: Fetches): void {
     if (entry.index > this.#applied.index && entry.data !== undefined) fetchForEntry(this.#mvcc, entry.data, fetches);
   }
@@ -382,8 +379,7 @@ export class StateMachine {
 
   *#largeTransaction(bytes: Uint8Array, ranges: RangeReading): Task<Outcome> {
     const request = yield* decodeTxnTask(bytes, this.#budget);
-    const check = this.#auth.refuseTxnTask?.(this.#span, request, this.#leases, this.#budget);
-    const denied = check === undefined ? this.#refusal({ kind: "requestTxn", value: request }) : yield* check;
+    const denied = yield* this.#auth.refuseTxnTask(this.#span, request, this.#leases, this.#budget);
     const begun = this.#decodedTransaction(request, denied, ranges);
     return "kind" in begun ? begun : yield* begun;
   }

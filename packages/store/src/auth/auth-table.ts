@@ -116,7 +116,7 @@ export class AuthTable implements AuthPort {
     return this.#revision;
   }
 
-  /** @internal Reads all users and roles, and returns their size. */
+  /** Reads all users and roles, and returns their size. */
   storedBytes(): number {
     return this.#rows.storedBytes();
   }
@@ -127,7 +127,7 @@ export class AuthTable implements AuthPort {
     return user?.options?.noPassword ? "none" : user?.password;
   }
 
-  /** @internal Changes with the keys that a user may read. Empty for root, and while authentication is off. */
+  /** Changes with the keys that a user may read. Empty for root, and while authentication is off. */
   readDigest(username: string): string {
     if (!this.#isEnabled) return "";
     const grants = this.#grantsOf(username);

@@ -53,7 +53,7 @@ export class KeyIntervals {
     return end === undefined || key < end;
   }
 
-  /** @internal A short text that is the same for equal sets: the FNV-1a hash of the merged intervals. */
+  /** A short text that is the same for equal sets: the FNV-1a hash of the merged intervals. */
   get digest(): string {
     if (this.#digest === undefined) {
       const text = JSON.stringify([this.#los, this.#his]);

@@ -389,7 +389,7 @@ export class Lessor {
     return expired;
   }
 
-  /** @internal Whether the lease that `takeExpired` handed out last still awaits its revoke. */
+  /** Whether the lease that `takeExpired` handed out last still awaits its revoke. */
   hasExpired(nowMs: number): boolean {
     return this.#lastTaken !== undefined && this.isExpired(this.#lastTaken, nowMs);
   }

@@ -6,8 +6,7 @@
  * The reader accepts RFC 8259 with a bounded depth; an integer becomes a bigint, any other number a number.
  */
 
-import { isJsonError } from "@etcd-ts/api";
-import { type JsonValue as JsonTree, parseFirstValue } from "@etcd-ts/api/json";
+import { assert, decodeUtf8, encodeUtf8, isJsonError, JsonScanner, type JsonToken } from "@etcd-ts/api";
 
 export type JsonValue = null | boolean | number | bigint | string | readonly JsonValue[] | JsonObject;
 export interface JsonObject {
@@ -20,6 +19,7 @@ export class JsonSyntaxError extends Error {
 }
 
 const depthMax = 32;
+const whiteSpace = [0x20, 0x09, 0x0a, 0x0d];
 /** A generous limit on the characters of a 64-bit number. A longer integer is refused without being computed. */
 const integerDigitsMax = 32;
 
@@ -38,12 +38,13 @@ export function stringifyExact(value: JsonValue): string {
 
 /** Throws `JsonSyntaxError`. Where a name is repeated, its last value wins, as in Go. */
 export function parseExact(text: string): JsonValue {
+  const bytes = encodeUtf8(text);
   try {
-    const first = parseFirstValue(text, depthMax);
-    if (first === undefined) throw new JsonSyntaxError("unexpected EOF");
-    if (/[^ \t\n\r]/.test(text.slice(first.end)))
-      throw new JsonSyntaxError(`unexpected text after position ${first.end}`);
-    return plainValue(first.value);
+    const scanner = new JsonScanner(bytes);
+    const value = readValue(scanner, bytes, scanner.next(), depthMax);
+    if (!bytes.subarray(scanner.end).every((byte) => whiteSpace.includes(byte)))
+      throw new JsonSyntaxError(`unexpected text after position ${scanner.end}`);
+    return value;
   } catch (error) {
     throw isJsonError(error) ? new JsonSyntaxError(error.message, { cause: error }) : error;
   }
@@ -64,24 +65,36 @@ function quote(text: string): string {
   });
 }
 
-function plainValue(tree: JsonTree): JsonValue {
-  switch (tree.kind) {
-    case "null":
-      return null;
-    case "boolean":
-    case "string":
-      return tree.value;
-    case "number":
-      if (/[.eE]/.test(tree.text)) return Number(tree.text);
-      if (tree.text.length > integerDigitsMax) throw new JsonSyntaxError(`number of ${tree.text.length} digits`);
-      return BigInt(tree.text);
-    case "array":
-      return tree.items.map(plainValue);
-    case "object": {
-      // Without a prototype a field named __proto__ is a field like any other.
-      const object: Record<string, JsonValue> = Object.create(null);
-      for (const { key, value } of tree.members) object[key] = plainValue(value);
-      return object;
-    }
+/** Reads the value that begins with `token`, the last one that the scanner has returned. */
+function readValue(scanner: JsonScanner, bytes: Uint8Array, token: JsonToken, depthLeft: number): JsonValue {
+  if (token === "end") throw new JsonSyntaxError("unexpected EOF");
+  if (token === "null") return null;
+  if (token === "true" || token === "false") return token === "true";
+  if (token === "number") return numberOf(wellFormed(decodeUtf8(bytes, scanner.start, scanner.end)));
+  if (token === "string") return wellFormed(scanner.text());
+  if (depthLeft < 1) throw new JsonSyntaxError("exceeded max depth");
+  if (token === "[") {
+    const items: JsonValue[] = [];
+    for (let next = scanner.next(); next !== "]"; next = scanner.next())
+      items.push(readValue(scanner, bytes, next, depthLeft - 1));
+    return items;
   }
+  // Without a prototype a field named __proto__ is a field like any other.
+  const object: Record<string, JsonValue> = Object.create(null);
+  while (scanner.next() === "key") {
+    const name = wellFormed(scanner.text());
+    object[name] = readValue(scanner, bytes, scanner.next(), depthLeft - 1);
+  }
+  return object;
+}
+
+function numberOf(literal: string): number | bigint {
+  if (/[.eE]/.test(literal)) return Number(literal);
+  if (literal.length > integerDigitsMax) throw new JsonSyntaxError(`number of ${literal.length} digits`);
+  return BigInt(literal);
+}
+
+function wellFormed(text: string | undefined): string {
+  assert(text !== undefined, "a token of an encoded string is UTF-8");
+  return text;
 }

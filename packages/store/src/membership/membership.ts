@@ -157,7 +157,7 @@ export class Membership {
     return true;
   }
 
-  /** @internal Makes `members` the whole table, and records the recovery of a lost quorum that does so. */
+  /** Makes `members` the whole table, and records the recovery of a lost quorum that does so. */
   recover(members: readonly Member[], facts: Omit<RecoveryRecord, "demoted" | "removed">): void {
     // A voter that an earlier recovery has demoted still counts as one.
     const voterIds = [...this.voters().map(({ id }) => id), ...this.demotedIds()];
@@ -177,12 +177,11 @@ export class Membership {
     this.#backend.put("cluster", recoveryKey, encodeUtf8(JSON.stringify(this.#lastRecovery)));
   }
 
-  /** @internal */
   get lastRecovery(): RecoveryRecord | undefined {
     return this.#lastRecovery;
   }
 
-  /** @internal The learners that were voters before the last recovery. Nothing else makes a learner of a voter. */
+  /** The learners that were voters before the last recovery. Nothing else makes a learner of a voter. */
   demotedIds(): readonly bigint[] {
     return (this.#lastRecovery?.demoted ?? []).map(BigInt).filter((id) => this.#members.get(id)?.isLearner === true);
   }

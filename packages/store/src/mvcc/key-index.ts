@@ -14,7 +14,7 @@
  */
 
 import { assert } from "@etcd-ts/api";
-import { Budget, runToEnd, type Task } from "../budget.js";
+import type { Budget, Task } from "../budget.js";
 import type { ChangeLog } from "./change-log.js";
 import type { KeyChunk } from "./key-chunk.js";
 import { type HistoryEntry, KeyHistory, newHistoryEntry } from "./key-history.js";
@@ -37,7 +37,7 @@ const chunkKeysMaxDefault = 512;
 
 /** A key's revision as a read at some revision finds it. */
 export interface Located {
-  /** @internal The key's slot; without it, the row is not compared with the index. */
+  /** The key's slot; without it, the row is not compared with the index. */
   slot?: number;
   main: number;
   sub: number;
@@ -123,7 +123,7 @@ export class KeyIndex {
     return this.#keys.keyOf(slot);
   }
 
-  /** @internal Whether the slot's key is key[start, end). */
+  /** Whether the slot's key is key[start, end). */
   hasKeyBytes(slot: number, key: Uint8Array, start: number, end: number): boolean {
     return this.#keys.hasKeyBytes(slot, key, start, end);
   }
@@ -256,7 +256,7 @@ export class KeyIndex {
   }
 
   /**
-   * @internal Passes the rows at or above `revision` of the keys in [lo, hi), in no order. It stops when the budget is spent.
+   * Passes the rows at or above `revision` of the keys in [lo, hi), in no order. It stops when the budget is spent.
    * The revision must not have been compacted.
    */
   visitRowsSince(lo: string, hi: string | undefined, revision: number, budget: Budget, onRow: RowVisitor): void {
@@ -406,7 +406,7 @@ export class KeyIndex {
     this.restoreAt(this.slotOf(key), key, main, sub, tombstone, created, version, lease);
   }
 
-  /** @internal `restore` for a caller that knows the key's slot already: −1 when it has none. */
+  /** `restore` for a caller that knows the key's slot already: −1 when it has none. */
   restoreAt(
     knownSlot: number,
     key: string,
@@ -432,9 +432,6 @@ export class KeyIndex {
     this.#rows.setLease(slot, tombstone ? 0n : lease);
   }
 
-  /** @deprecated It does nothing: `restore` keeps the keys in order. */
-  *finishRestore(_budget: Budget): Task<void> {}
-
   // --- compaction ---
 
   /**
@@ -452,7 +449,7 @@ export class KeyIndex {
     return true;
   }
 
-  /** @internal Passes the rows that `dropHistory` will pass next. */
+  /** Passes the rows that `dropHistory` will pass next. */
   peekHistory(atRevision: number, entriesMax: number, onRow: (main: number, sub: number) => void): void {
     const history = this.#history;
     let id = history.firstId;
@@ -517,14 +514,6 @@ export class KeyIndex {
       if (budget.spent) yield;
     }
     return false;
-  }
-
-  /** @deprecated Use `dropHistory`. This compacts all keys at once; `kept` is 0 only if no revision is kept. */
-  compact(_lo: string, atRevision: number, _keysMax: number): { next: string | undefined; kept: number } {
-    const budget = new Budget(Number.POSITIVE_INFINITY);
-    this.dropHistory(atRevision, budget.left, () => {});
-    const live = runToEnd(this.countTask("", undefined, atRevision, budget));
-    return { next: undefined, kept: live || Number(runToEnd(this.keepsAnyTask(atRevision, budget))) };
   }
 
   /** Throws unless the index is consistent; for tests. */

@@ -81,11 +81,11 @@ export interface CompactionOutcome {
 
 export class Mvcc implements WatchSource {
   readonly counts: OperationCounts = new OperationCounts();
-  /** @internal Takes back the pieces of a result of `startRange`, if it has several. */
+  /** Takes back the pieces of a result of `startRange`, if it has several. */
   readonly pieces: PiecePool;
-  /** @internal Takes over the hashes of those compactions that it wants, one at a time. `run` is called within an entry. */
+  /** Takes over the hashes of those compactions that it wants, one at a time. `run` is called within an entry. */
   hashRunner: { wantsHash(): boolean; run(hash: DetachedHash): void } | undefined;
-  /** @internal Returns the fetches for the rows of a compaction's step, if the caller of `compactionStep` will wait for them. */
+  /** Returns the fetches for the rows of a compaction's step, if the caller of `compactionStep` will wait for them. */
   compactionFetches: (() => Fetches | undefined) | undefined;
   #detachedHash: DetachedHash | undefined;
   readonly #options: MvccOptions;
@@ -133,7 +133,7 @@ export class Mvcc implements WatchSource {
     return this.#compactRevision;
   }
 
-  /** @internal The history from this revision on still exists. It is below `compactRevision` until that compaction deletes rows. */
+  /** The history from this revision on still exists. It is below `compactRevision` until that compaction deletes rows. */
   intactRevision(): number {
     return this.#compactor.intactRevision;
   }
@@ -275,7 +275,7 @@ export class Mvcc implements WatchSource {
     return readRange(this.#index, this.#records, this.#bounds, request, this.#scratch);
   }
 
-  /** @internal Whether the index knows more than so many keys in the range. Deleted keys count until they are compacted. */
+  /** Whether the index knows more than so many keys in the range. Deleted keys count until they are compacted. */
   hasMoreKeys({ key, rangeEnd }: Pick<RangeRequest, "key" | "rangeEnd">, count: number): boolean {
     const { lo, hi } = intervalOf(key, rangeEnd);
     let seen = 0;
@@ -363,7 +363,7 @@ export class Mvcc implements WatchSource {
   }
 
   /**
-   * @internal Prepares to compare all rows with the index, as they are now or later. The reader holds back no compaction;
+   * Prepares to compare all rows with the index, as they are now or later. The reader holds back no compaction;
    * one that comes meanwhile ends the comparison of the rows that it concerns.
    */
   *rowCheckTask(budget: Budget): Task<Pick<RowCheck, "add"> & { finish(): void }> {
@@ -398,7 +398,7 @@ export class Mvcc implements WatchSource {
     });
   }
 
-  /** @internal See `WatchSource.selectRows`. */
+  /** See `WatchSource.selectRows`. */
   selectRows(ranges: Iterable<WantedRange>, unitsMax: number): SelectedRows | undefined {
     return selectRows(this.#index, this.#records, ranges, { current: this.#currentRevision, unitsMax });
   }
@@ -419,27 +419,27 @@ export class Mvcc implements WatchSource {
 
   // --- fetching: see fetches.ts ---
 
-  /** @internal See `Backend.isCold`. */
+  /** See `Backend.isCold`. */
   isCold(): boolean {
     return this.#backend.isCold?.() === true;
   }
 
-  /** @internal Fetches the record of `key` at `revision`; ≤ 0 = the current one. */
+  /** Fetches the record of `key` at `revision`; ≤ 0 = the current one. */
   fetch(key: string, revision: number, fetches: Fetches): void {
     this.view().fetch(key, revision, fetches);
   }
 
-  /** @internal See `Backend.fetchRecords`. */
+  /** See `Backend.fetchRecords`. */
   fetchRecords(main: number, sub: number, count: number, fetches: Fetches): void {
     this.#backend.fetchRecords?.(main, sub, count, fetches);
   }
 
-  /** @internal Adds one who reads a key's previous record when the key has changed. `reads` says of which keys. */
+  /** Adds one who reads a key's previous record when the key has changed. `reads` says of which keys. */
   observePrevious(reads: (key: string) => boolean): void {
     this.#observers.push(reads);
   }
 
-  /** @internal Fetches the current record of a key that is about to change, if an observer will read it. */
+  /** Fetches the current record of a key that is about to change, if an observer will read it. */
   fetchForObservers(key: string, fetches: Fetches): void {
     if (this.#observers.some((reads) => reads(key))) this.fetch(key, 0, fetches);
   }
@@ -521,7 +521,7 @@ export class Mvcc implements WatchSource {
     return this.#compactor.nextStep;
   }
 
-  /** @internal The revision of the compaction whose first rows the next `compactionStep` would delete. */
+  /** The revision of the compaction whose first rows the next `compactionStep` would delete. */
   get nextDeletion(): number | undefined {
     return this.#compactor.nextDeletion;
   }

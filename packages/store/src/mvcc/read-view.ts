@@ -63,12 +63,12 @@ export class ReadView implements ReadBounds {
     return this.#records.record(at);
   }
 
-  /** @internal See `RecordStore.fetchesOf`. */
+  /** See `RecordStore.fetchesOf`. */
   fetchesOf(budget: Budget): Fetches | undefined {
     return this.#records.fetchesOf(budget);
   }
 
-  /** @internal Fetches the record of `key` at `revision`; ≤ 0 = that of the view. */
+  /** Fetches the record of `key` at `revision`; ≤ 0 = that of the view. */
   fetch(key: string, revision: number, fetches: Fetches): void {
     const slot = this.#index.slotOf(key);
     if (slot < 0 || !this.#index.locate(slot, revision <= 0 ? this.currentRevision : revision)) return;

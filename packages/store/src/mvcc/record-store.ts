@@ -67,12 +67,11 @@ export class RecordStore {
     this.backend.putRecord(main, sub, true, this.#tombstone.subarray(0, size));
   }
 
-  /** @internal The fetches of a task's budget, while there may be something to fetch. */
+  /** The fetches of a task's budget, while there may be something to fetch. */
   fetchesOf(budget: Budget): Fetches | undefined {
     return budget.fetches !== undefined && this.backend.isCold?.() === true ? budget.fetches : undefined;
   }
 
-  /** @internal */
   fetch(at: Located, fetches: Fetches): void {
     if (!this.#ring.holds(at.position)) this.backend.fetchRecords?.(at.main, at.sub, 1, fetches);
   }

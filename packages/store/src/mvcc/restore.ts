@@ -31,7 +31,7 @@ const rowUnits = 4;
  */
 export class RestoringIndex {
   readonly index: KeyIndex;
-  /** @internal Is shown the record of each put, which it must not keep. */
+  /** Is shown the record of each put, which it must not keep. */
   observer: { add(main: number, sub: number, record: Uint8Array): void } | undefined;
   #newestMain: number;
   #isComplete = false;

@@ -39,7 +39,7 @@ export interface TxnPorts {
   readonly begin: (() => WriteTxn) | undefined;
   /** False when no caller waits for the response: ranges are then checked but not read. */
   readonly wantsResult: boolean;
-  /** @internal With `wantsResult`: ranges are read only until this is spent. The result is whole if it is not spent then. */
+  /** With `wantsResult`: ranges are read only until this is spent. The result is whole if it is not spent then. */
   readonly rangeBudget?: Budget | undefined;
   readonly budget: Budget;
   /** Without it, reads are not counted. */

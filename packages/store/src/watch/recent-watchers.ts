@@ -6,7 +6,6 @@
 
 import type { Watcher } from "./watcher.js";
 
-/** @internal */
 export interface CatchUpTime {
   /** Monotonic milliseconds. */
   now(): number;

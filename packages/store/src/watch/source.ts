@@ -11,7 +11,7 @@ export interface WatchSource {
   currentRevision(): number;
   /** The last compacted revision: history below it is gone. −1 when nothing was ever compacted. */
   compactRevision(): number;
-  /** @internal See `Mvcc.intactRevision`. */
+  /** See `Mvcc.intactRevision`. */
   intactRevision?(): number;
   /** Whether a key in [lo, hi) has changed at `revision` or since; `hi` undefined = no upper bound. */
   changedSince(lo: string, hi: string | undefined, revision: number): boolean;
@@ -27,19 +27,17 @@ export interface WatchSource {
    */
   recordAt(key: string, revision: number): Uint8Array | undefined;
   /**
-   * @internal The rows of these ranges, whose revisions must be above the compacted one. Undefined if finding them takes more than
+   * The rows of these ranges, whose revisions must be above the compacted one. Undefined if finding them takes more than
    * `unitsMax`, of which a row takes about one.
    */
   selectRows?(ranges: Iterable<WantedRange>, unitsMax: number): SelectedRows | undefined;
-  /** @internal See these three methods of `Mvcc`. */
+  /** See these three methods of `Mvcc`. */
   isCold?(): boolean;
-  /** @internal */
   fetch?(key: string, revision: number, fetches: Fetches): void;
-  /** @internal */
   fetchRecords?(main: number, sub: number, count: number, fetches: Fetches): void;
 }
 
-/** @internal The changes of `key`, or of [key, end) if it is a range, from `minRevision` on. */
+/** The changes of `key`, or of [key, end) if it is a range, from `minRevision` on. */
 export interface WantedRange {
   readonly key: string;
   readonly end: string | undefined;
@@ -47,7 +45,7 @@ export interface WantedRange {
   readonly minRevision: number;
 }
 
-/** @internal Published rows in ascending order. They are valid until the store changes. */
+/** Published rows in ascending order. They are valid until the store changes. */
 export interface SelectedRows {
   fetch(fetches: Fetches): void;
   /** The visitor is as for `scanRecords`. */
@@ -75,6 +73,6 @@ export interface Change {
 export interface Publisher {
   /** `changes` are undefined when they are too many for one step. */
   setListener(listener: (revision: number, changes: readonly Change[] | undefined) => void): void;
-  /** @internal See `Mvcc.observePrevious`. */
+  /** See `Mvcc.observePrevious`. */
   observePrevious?(reads: (key: string) => boolean): void;
 }

@@ -20,7 +20,7 @@ const unknownCreateRevision = -1;
 
 export class WatchEvent {
   readonly revision: number;
-  /** @internal Its place within the revision. */
+  /** Its place within the revision. */
   readonly sub: number;
   readonly key: string;
   readonly isDelete: boolean;

@@ -51,7 +51,7 @@ export interface WatchHubOptions {
   readonly onWork?: () => void;
   /** Limits of the streams that are opened without any; defaults in limits.ts. */
   readonly streamLimits?: StreamLimits;
-  /** @internal The budget for the unread events of all streams. By default there is none. */
+  /** The budget for the unread events of all streams. By default there is none. */
   readonly heldBytesMax?: number;
   /** Limits of one catch-up round and step; defaults in limits.ts. */
   readonly syncWatchersMax?: number;
@@ -253,19 +253,19 @@ export class WatchHub {
   // Driven by the server.
 
   /**
-   * @internal Makes catch-up fetch its rows before it reads them. A `syncStep` may then start fetches and deliver nothing,
+   * Makes catch-up fetch its rows before it reads them. A `syncStep` may then start fetches and deliver nothing,
    * so the caller should wait for `fetches` before the next step.
    */
   fetchWith(fetches: Fetches): void {
     this.#fetcher = new CatchUpFetcher(this.#source, fetches, this.#syncBytesMax);
   }
 
-  /** @internal Gives watchers that fall behind this time to catch up. The caller must ask `needsRows` before it deletes any. */
+  /** Gives watchers that fall behind this time to catch up. The caller must ask `needsRows` before it deletes any. */
   allowCatchUp(time: CatchUpTime): void {
     this.#recent = new RecentWatchers(time);
   }
 
-  /** @internal Whether a watcher that was current a moment ago needs rows that the compaction at `revision` deletes. */
+  /** Whether a watcher that was current a moment ago needs rows that the compaction at `revision` deletes. */
   needsRows(revision: number): boolean {
     // The events of that revision itself survive the compaction, but their previous values do not.
     return this.#recent?.hasAnyBetween(this.#oldestRevision(), revision) === true;
@@ -315,7 +315,7 @@ export class WatchHub {
     return this.#watcherCount;
   }
 
-  /** @internal The sum of `longKeyBytesOf` over the watchers. */
+  /** The sum of `longKeyBytesOf` over the watchers. */
   get longKeyBytes(): number {
     return this.#longKeyBytes;
   }
@@ -335,7 +335,7 @@ export class WatchHub {
     return this.#eventsTotal;
   }
 
-  /** @internal See `WatchBudget`. */
+  /** See `WatchBudget`. */
   get heldBytes(): number {
     return this.#budget.heldBytes;
   }

@@ -23,7 +23,7 @@ export interface WatchSessionOptions {
   readonly admit?: () => string | undefined;
   /** How many watchers the stream may have; default in limits.ts. */
   readonly watchersMax?: number;
-  /** @internal A watcher with a long key is refused while the hub's `longKeyBytes` are this many. */
+  /** A watcher with a long key is refused while the hub's `longKeyBytes` are this many. */
   readonly longKeyBytesMax?: number;
   /** Called when a watcher is refused because of a limit. */
   readonly onFull?: () => void;

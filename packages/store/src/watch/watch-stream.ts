@@ -205,13 +205,12 @@ export class WatchStream {
     this.parked.delete(watcher);
   }
 
-  /** @internal */
   addVictim(watcher: Watcher, batch: WatchBatch): void {
     this.victims.set(watcher, batch);
     this.#budget.count(watcher, batch, 1);
   }
 
-  /** @internal Does nothing for a watcher that is no victim. */
+  /** Does nothing for a watcher that is no victim. */
   removeVictim(watcher: Watcher): void {
     const batch = this.victims.get(watcher);
     if (batch !== undefined) this.#budget.count(watcher, batch, -1);

@@ -8,6 +8,10 @@ export const noAuth: AuthPort = {
   refuseAdmin: () => undefined,
   refuseStranger: () => undefined,
   refuse: () => undefined,
+  // biome-ignore lint/correctness/useYield: nothing is checked.
+  *refuseTxnTask() {
+    return undefined;
+  },
   refusePut: () => undefined,
   refuseRange: () => undefined,
   refuseKeysTask: () => {

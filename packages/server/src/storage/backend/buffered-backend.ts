@@ -147,7 +147,7 @@ export class BufferedBackend implements Backend {
     });
   }
 
-  /** @internal As `whenDurable`, for a caller that holds writers back meanwhile. A compaction must then keep up with them. */
+  /** As `whenDurable`, for a caller that holds writers back meanwhile. A compaction must then keep up with them. */
   whenDurableForWriters(index: number): Promise<void> {
     this.#writersAwaitIndex = Math.max(this.#writersAwaitIndex, index);
     return this.whenDurable(index);
@@ -171,7 +171,7 @@ export class BufferedBackend implements Backend {
     return this.#database.pin();
   }
 
-  /** @internal When the commit under way began; undefined while there is none. */
+  /** When the commit under way began; undefined while there is none. */
   get commitBeganMs(): number | undefined {
     return this.#isCommitting ? this.#commitBeganMs : undefined;
   }
@@ -193,7 +193,7 @@ export class BufferedBackend implements Backend {
     return this.deletionsAllowed() === 0;
   }
 
-  /** @internal As `throttleDeletions`, but returns how many records may be deleted now. */
+  /** As `throttleDeletions`, but returns how many records may be deleted now. */
   deletionsAllowed(): number {
     const { format } = this.#database;
     const { sizeBytes, fileBytes = sizeBytes } = this.#size;
@@ -203,12 +203,12 @@ export class BufferedBackend implements Backend {
     return allowed();
   }
 
-  /** @internal See `DeletionLimit.left`. */
+  /** See `DeletionLimit.left`. */
   get mustCompactionKeepUp(): boolean {
     return this.#deletions.mustKeepUp;
   }
 
-  /** @internal To be called when no compaction is left to do, or when it waits on purpose. */
+  /** To be called when no compaction is left to do, or when it waits on purpose. */
   resetCompactionLag(): void {
     this.#deletions.resetLag();
   }
@@ -227,12 +227,10 @@ export class BufferedBackend implements Backend {
     return this.#database.blockReads();
   }
 
-  /** @internal */
   isCold(): boolean {
     return this.#database.isCold();
   }
 
-  /** @internal */
   fetchRecords(main: number, sub: number, count: number, fetches: Fetches): void {
     const key = this.#scratch.subarray(0, writeRevisionKey(this.#scratch, main, sub, false));
     void this.#database.fetch(keyTable, key, { rows: count, reader: fetches.reader })?.then(fetches.begin());
@@ -369,7 +367,7 @@ export class BufferedBackend implements Backend {
     return this.#size.dataBytes ?? this.#size.sizeInUseBytes;
   }
 
-  /** @internal What is applied and not committed, which the sizes above do not count. */
+  /** What is applied and not committed, which the sizes above do not count. */
   get bufferedBytes(): number {
     return this.#current.size + (this.#committing?.size ?? 0);
   }
@@ -379,9 +377,7 @@ export class BufferedBackend implements Backend {
     this.#size = this.#database.size();
   }
 
-  /**
-   * Commits what is sealed and closes the database. An unfinished entry is dropped: the log has it.
-   */
+  /** Commits what is sealed and closes the database. An unfinished entry is dropped: the log has it. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#timer?.cancel();

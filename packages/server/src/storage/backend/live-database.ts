@@ -22,7 +22,7 @@ import { type RowStore, rowStoreOf } from "./row-store.js";
 
 export interface MoveOptions {
   readonly pace: Pace;
-  /** @internal Default: 1 MiB. */
+  /** Default: 1 MiB. */
   readonly chunkBytesMax?: number | undefined;
   /** Called between two chunks; throws to give up. */
   checkpoint(): void;

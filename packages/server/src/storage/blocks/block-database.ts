@@ -184,12 +184,10 @@ export class BlockDatabase implements RowStore, DatabaseIntegrity {
     return this.#cache.misses;
   }
 
-  /** @internal */
   isCold(): boolean {
     return this.#store.prefetcher?.isCold() === true;
   }
 
-  /** @internal */
   fetch(table: number, key: Uint8Array, wanted: WantedRows): Promise<void> | undefined {
     return this.#fetch(() => this.#reader, table, key, wanted);
   }

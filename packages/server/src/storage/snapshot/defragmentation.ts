@@ -24,14 +24,14 @@ type DefragmentationEnv = Pick<Env, "clock" | "disk" | "logger" | "openDatabase"
 
 export class Defragmentation {
   /**
-   * @internal Gives the database in `directory` the record of the live one (data-record.ts), and then calls `switchOver`.
+   * Gives the database in `directory` the record of the live one (data-record.ts), and then calls `switchOver`.
    * A member sets its own, since its record changes as it runs.
    */
   moveRecord = (directory: string, switchOver: () => Promise<void>): Promise<void> =>
     this.#copyRecord(directory).then(switchOver);
   /** Called when the disk needs the space of a former database that is still read: ends those reads. */
   endReads: () => void = () => {};
-  /** @internal See `MoveOptions`. */
+  /** See `MoveOptions`. */
   chunkBytesMax: number | undefined;
   readonly #env: DefragmentationEnv;
   readonly #space: DiskSpace;

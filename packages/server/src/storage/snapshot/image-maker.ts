@@ -32,7 +32,6 @@ export type SentImage = ImageFacts & Pick<DatabaseImage, "pieces">;
 
 export class ImageMaker {
   readonly #options: ImageMakerOptions;
-  /** @internal */
   readonly readers: Readers;
 
   constructor(options: ImageMakerOptions) {
@@ -67,7 +66,7 @@ export class ImageMaker {
     return this.withStream({ compression, takesLeaves: false }, use);
   }
 
-  /** @internal As `withRowStream`. It is a leaf stream if the receiver takes that, and the database has data format 2. */
+  /** As `withRowStream`. It is a leaf stream if the receiver takes that, and the database has data format 2. */
   withStream<Result>(
     { compression, takesLeaves }: { readonly compression: Compression; readonly takesLeaves: boolean },
     use: (image: SentImage, type: StreamType) => Promise<Result>,

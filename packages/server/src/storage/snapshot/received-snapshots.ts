@@ -55,9 +55,9 @@ export interface ReceivedMessage {
   readonly index: number;
   /** Empty; becomes the database's index while that is built. */
   readonly rows: RestoringIndex;
-  /** @internal Called with the directory of the complete database, before anything can make it the live one. */
+  /** Called with the directory of the complete database, before anything can make it the live one. */
   readonly recordState?: ((directory: string) => Promise<void>) | undefined;
-  /** @internal For `rows`. */
+  /** For `rows`. */
   readonly observer?: RestoringIndex["observer"];
   /** Tells raft of the snapshot, and whether raft wants it. */
   offer(): boolean;
@@ -71,7 +71,7 @@ interface Received extends ReceivedDatabase {
 export class ReceivedSnapshots {
   /** Told how many milliseconds it took to make a complete database durable under its name. */
   onKept: (ms: number) => void = () => {};
-  /** @internal See `ImportOptions`. */
+  /** See `ImportOptions`. */
   commitBytesMax: number | undefined;
   readonly #env: Env;
   readonly #member: string;

@@ -23,7 +23,7 @@ const reserveBytesMin = 16 << 20;
 const reserveBytesMax = 80 << 20;
 
 export class RepairFiles {
-  /** @internal See `ImportOptions`. */
+  /** See `ImportOptions`. */
   commitBytesMax: number | undefined;
   readonly #env: Env;
   readonly #member: string;

@@ -153,7 +153,7 @@ export class Wal {
     options.segment.startFilling(options.segmentSizeBytes);
   }
 
-  /** @internal Whether a write is under way. */
+  /** Whether a write is under way. */
   get isFlushing(): boolean {
     return this.#flush !== undefined;
   }
@@ -327,7 +327,7 @@ export class Wal {
     return true;
   }
 
-  /** @internal Makes it durable that the entries up to `index` are committed. They must have been saved. */
+  /** Makes it durable that the entries up to `index` are committed. They must have been saved. */
   async saveCommit(index: number): Promise<void> {
     this.#check();
     // A received snapshot has replaced those entries, and nothing may be written before the hard state that covers it.
