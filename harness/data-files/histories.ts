@@ -60,7 +60,7 @@ async function restore(layout: Layout, root: string, target: string, salt: strin
     await restoreSnapshot(quietEnv(), {
       ...{ file, name: `m${i}`, dataDir: `${target}/m${i}`, walDir: undefined },
       ...{ initialCluster: initialCluster(layout), initialClusterToken: layout.token, advertisedPeerUrls: [url] },
-      ...{ skipHashCheck: false, bumpRevision: 0, markCompacted: false },
+      ...{ skipHashCheck: false, bumpRevision: 0 },
     });
   }
 }

@@ -219,3 +219,8 @@ function addTo<Value>(groups: Map<string, Value[]>, key: string, value: Value): 
 export function mayBeOfCluster(history: History, clusterId: bigint | undefined): boolean {
   return (history.clusterId ?? clusterId) === clusterId;
 }
+
+/** The highest revision that any file of these histories has, whether or not it can be restored. */
+export function highestRevisionIn(histories: readonly Pick<History, "files">[]): number {
+  return histories.flatMap(({ files }) => files).reduce((most, { last }) => Math.max(most, last), 0);
+}

@@ -1,7 +1,7 @@
 /** Finds the backup that the founders of a new cluster restore. */
 
 import { createHash } from "node:crypto";
-import { type History, lastFileOf } from "./catalogue.js";
+import { type History, highestRevisionIn, lastFileOf } from "./catalogue.js";
 import { replaces } from "./current/inferred.js";
 import { readOrigin } from "./current/objects.js";
 import { defaultHistory, readStanding, type Standing } from "./current/standing.js";
@@ -12,7 +12,6 @@ import { Pacer } from "./pacer.js";
 import { readText } from "./records.js";
 import { type Repository, successionNameOf } from "./repository.js";
 import { type FoundRestorePoint, findRestorePoint } from "./restoring.js";
-import { bumpAbove, bumpStep } from "./revision-bump.js";
 import { type Verdict, verdict } from "./verdict.js";
 
 export interface FoundingBackup {
@@ -22,8 +21,8 @@ export interface FoundingBackup {
    * state.
    */
   readonly fingerprint: string;
-  /** What the new cluster adds to the revision, to be above every revision in the store. */
-  readonly bumpRevision: number;
+  /** The new cluster must begin above it. */
+  readonly highestRevision: number;
 }
 
 export interface FoundingChoice {
@@ -53,22 +52,15 @@ export async function findFoundingBackup(repository: Repository, choice: Foundin
   const { chain, revision, history } = point;
   const bounds = { revision, compactRevision: revision };
   const hash = await OpenChain.use(chain, new Pacer(), (backup) => hashOf(backup, bounds));
-  const bumpRevision = bumpAbove(revision, [history, ...others]);
   // The files after a chosen time or revision do not matter, and may differ from founder to founder.
   const index =
     (choice.revision ?? time) === undefined ? lastFileOf(chain).origin?.index : (point.index ?? lastIndexOf(point));
   // The fingerprint goes into the cluster id, and so into the names of files, which must not depend on encrypted data. Backups
   // without a keyed proof reveal more than their hash anyway, so they keep the fingerprint that founders of 1.0.0 compute.
   const isSecret = (await repository.headerOf({ ...chain.full, kind: "full" }))?.keyedProof !== undefined;
-  const facts = [
-    history.id,
-    index ?? 0,
-    revision,
-    isSecret ? 0 : hash,
-    ...(bumpRevision === bumpStep ? [] : [bumpRevision]),
-  ];
+  const facts = [history.id, index ?? 0, revision, isSecret ? 0 : hash];
   const fingerprint = createHash("sha256").update(facts.join(" ")).digest("hex").slice(0, 32);
-  return { point, fingerprint, bumpRevision };
+  return { point, fingerprint, highestRevision: highestRevisionIn(histories) };
 }
 
 /** Leases, users and roles of a history's last revision can still change. */

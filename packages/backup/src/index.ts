@@ -3,7 +3,7 @@
  * theirs back as the rows of a database.
  */
 
-export { chainsIn, type Gap, type History, historiesIn, lastRevision } from "./catalogue.js";
+export { chainsIn, type Gap, type History, highestRevisionIn, historiesIn, lastRevision } from "./catalogue.js";
 export { ContinuousBackup } from "./continuous/continuous-backup.js";
 export type { ContinuousListener, ContinuousOptions } from "./continuous/options.js";
 export { bufferDefault } from "./continuous/options.js";
@@ -27,7 +27,6 @@ export {
   type RestorePoint,
   refusalToChoose,
 } from "./restoring.js";
-export { bumpForRestore } from "./revision-bump.js";
 export { removeAllScratch } from "./scratch.js";
 export { type BackupOptions, type BackupReport, CopyError, type TakenBackup, takeBackup } from "./take-backup.js";
 export type { Provenance } from "./writer.js";

@@ -273,7 +273,7 @@ export class Cluster {
     if (rejoins) mountJoinFiles(env.disk, () => node.clusterSize);
     const opened = await enterCluster(env, config, {
       listenUrls: [node.peerUrl],
-      restore: async () => {},
+      ...{ restore: async () => {}, hasFreshPlan: false, onWaiting: () => {} },
       metrics: this.#events.metrics(),
       limits: this.#limits(node),
       failed,

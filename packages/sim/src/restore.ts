@@ -1,4 +1,4 @@
-/** Gives a first member the data directory that `etcdutl snapshot restore` makes, so that its log does not hold all data. */
+/** Gives a first member the data directory that Go etcd's restore makes, without a jump, so that its log does not hold all data. */
 
 import { messageBytes } from "@etcd-ts/api";
 import { encodeRole, sizeRole } from "@etcd-ts/api/authpb";
@@ -34,6 +34,7 @@ export async function restoreMember(env: Env, config: MemberConfig): Promise<voi
     walDir: undefined,
     skipHashCheck: true,
     bumpRevision: 0,
-    markCompacted: false,
   });
+  await env.disk.remove(`${config.dataDir}/member/pending-restore`);
+  await env.disk.syncDirectory(`${config.dataDir}/member`);
 }

@@ -33,7 +33,7 @@ export {
 } from "./membership/initial-cluster.js";
 export { type Member, memberFromJson, memberToJson, stringifyMember } from "./membership/member.js";
 export { computeMemberId } from "./membership/member-id.js";
-export { Membership, type MembershipEffect, memberIdText } from "./membership/membership.js";
+export { Membership, type MembershipEffect, memberIdText, type RestoreRecord } from "./membership/membership.js";
 export {
   type Connections,
   isLearnerReady,

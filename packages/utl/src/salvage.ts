@@ -4,8 +4,6 @@ import { directoriesOf } from "./data-directory.js";
 import { bytesText } from "./message-text.js";
 import { parentOf, type ToolEnv } from "./tool-env.js";
 
-/** More revisions than the old cluster can have made after the last one that is known. */
-const bumpRevisionDefault = 1_000_000_000;
 /** Revisions are exact up to 2^53. */
 const bumpRevisionMax = 2 ** 50;
 /** bcrypt's limit. */
@@ -34,8 +32,8 @@ export function salvageCommand(env: ToolEnv): Command<Invocation> {
       {
         name: "bump-revision",
         type: "uint",
-        default: String(bumpRevisionDefault),
-        help: "How much to increase the latest revision",
+        default: "0",
+        help: "How much to increase the latest revision. Without this flag, the clock decides",
       },
       stringFlag("root-password-file", "File with a new password for the user root, used only if that user is lost"),
     ],
@@ -46,8 +44,8 @@ export function salvageCommand(env: ToolEnv): Command<Invocation> {
 async function run(env: ToolEnv, { args, flags, io }: Invocation): Promise<void> {
   const [file] = args;
   if (file === undefined || args.length > 1) throw badArguments("salvage expects one argument, the snapshot to write");
-  const bumpRevision = flags.number("bump-revision");
-  if (bumpRevision < 1 || bumpRevision > bumpRevisionMax) {
+  const bumpRevision = flags.has("bump-revision") ? flags.number("bump-revision") : undefined;
+  if (bumpRevision !== undefined && (bumpRevision < 1 || bumpRevision > bumpRevisionMax)) {
     throw badArguments(`--bump-revision must be between 1 and ${bumpRevisionMax}`);
   }
   const [dataDirs, walDirs] = [await pathsIn(env, flags, "data-dir"), await pathsIn(env, flags, "wal-dir")];

@@ -62,7 +62,7 @@ const restoreFlags: readonly FlagSpec[] = [
     name: "bump-revision",
     type: "uint",
     default: "0",
-    help: "How much to increase the latest revision after restore",
+    help: "How much to increase the latest revision after restore; 0 keeps it and all history. Without this flag, the clock decides",
   },
   flag(
     "mark-compacted",
@@ -94,8 +94,10 @@ export function snapshotCommand(env: ToolEnv): Command<Invocation> {
 A directory of "etcdctl backup" may stand in the place of the file; --revision=N says which of its revisions, by default
 the last, and --history=ID which of its histories, by default the current one. --time=2026-12-24T09:30:00Z or
 --time=-15m restores the state at a time. s3://bucket/prefix and file:///path may stand there too, with
---identity-file=FILE if the backups are encrypted. A restore by time or from a URL starts above every
-revision in the backups, unless --bump-revision is given. --for-go writes a directory that Go etcd starts from.`,
+--identity-file=FILE if the backups are encrypted. --for-go writes a directory that Go etcd starts from.
+
+The restored cluster raises its revision above every revision that the old one can have used, and compacts, so that clients
+read their keys again. --bump-revision=N adds exactly N instead, and --bump-revision=0 keeps the revision and all history.`,
         flags: restoreFlags,
         run: (invocation) => restore(env, invocation),
       },
@@ -208,10 +210,7 @@ async function restore(env: ToolEnv, { args, flags, io }: Invocation): Promise<v
     bar ??= new ProgressBar(io.terminal, { total, unit: "bytes" });
     bar.show(size, total);
   };
-  const bumpsByDefault = (time !== undefined || isUrl) && !flags.has("bump-revision");
-  const markCompacted = bumpsByDefault || flags.bool("mark-compacted");
-  if (!bumpsByDefault && flags.number("bump-revision") > 0 !== markCompacted)
-    throw badArguments("--mark-compacted required if --revision-bump > 0");
+  const bump = bumpOf(flags);
   const name = flags.string("name");
   const dataDir = flags.string("data-dir") || `${name}.etcd`;
   const options = {
@@ -226,9 +225,7 @@ async function restore(env: ToolEnv, { args, flags, io }: Invocation): Promise<v
     dataDir,
     walDir: flags.string("wal-dir") || undefined,
     skipHashCheck: flags.bool("skip-hash-check"),
-    bumpRevision: flags.number("bump-revision"),
-    bumpsAboveBackups: bumpsByDefault,
-    markCompacted,
+    bumpRevision: bump,
   };
   checkUrls(flags);
   await refuseOutvoted(env, dataDirOf(file));
@@ -236,7 +233,7 @@ async function restore(env: ToolEnv, { args, flags, io }: Invocation): Promise<v
     if (!isUrl && !(await env.disk.exists(path))) throw new Error(`open ${path}: no such file or directory`);
     return restoreSnapshot(env, { ...options, file: path }).finally(() => bar?.end());
   };
-  const { revision, backup, bumpRevision = 0 } = await withFile(env, file, flags, restoreFrom, [parentOf(dataDir)]);
+  const { revision, backup, bumpRevision } = await withFile(env, file, flags, restoreFrom, [parentOf(dataDir)]);
   const restored = directoriesOf(dataDir, flags.string("wal-dir"));
   await checkRestored(env, restored, file);
   if (flags.bool("for-go")) await convertToGo(env, restored);
@@ -246,8 +243,23 @@ async function restore(env: ToolEnv, { args, flags, io }: Invocation): Promise<v
   const fields = backup === undefined ? {} : backupFields(backup);
   env.logger.log("info", "restored snapshot", { path: file, "data-dir": dataDir, revision, ...fields });
   if (backup !== undefined) io.out(summaryOf(backup));
-  if (backup !== undefined && bumpRevision > 0)
-    io.out(`The new cluster starts at revision ${revision + bumpRevision}.\n`);
+  io.out(`${revisionText(bump, revision, bumpRevision)}\n`);
+}
+
+type Bump = Parameters<typeof restoreSnapshot>[1]["bumpRevision"];
+
+function bumpOf(flags: FlagValues): Bump {
+  if (!flags.has("bump-revision")) return flags.bool("for-go") ? "now" : "start";
+  const bump = flags.number("bump-revision");
+  if (bump > 0 !== flags.bool("mark-compacted")) throw badArguments("--mark-compacted required if --revision-bump > 0");
+  return bump;
+}
+
+function revisionText(bump: Bump, revision: number, added: number): string {
+  if (bump === "start")
+    return `When its members start, the new cluster raises the revision from ${revision} to one that comes from the clock, and compacts all history.`;
+  if (added > 0) return `The new cluster starts at revision ${revision + added}. All history before it is compacted.`;
+  return `The new cluster starts at revision ${revision} with all history, and uses later revisions again. Restart all clients that watch.`;
 }
 
 type RestoredBackup = NonNullable<Awaited<ReturnType<typeof restoreSnapshot>>["backup"]>;

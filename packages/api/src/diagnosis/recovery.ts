@@ -128,7 +128,7 @@ function restoreSteps(context: RemedyContext, learner: ReportedMember): readonly
   const { words } = context;
   const { text, commands } = snapshotStep(context, learner);
   const restore = [
-    `etcdutl snapshot restore ${snapshot} --bump-revision=1000000000 --mark-compacted`,
+    `etcdutl snapshot restore ${snapshot}`,
     `--name=${variable("NAME")} --data-dir=${variable("DATA_DIR")} --initial-advertise-peer-urls=${variable("PEER_URLS")}`,
     `--initial-cluster=${variable("INITIAL_CLUSTER")} --initial-cluster-token=${variable("NEW_TOKEN")}`,
   ];

@@ -4,6 +4,7 @@
  */
 
 import { assert, heldAtStart, waitingOnOldLog } from "@etcd-ts/api";
+import { noteForceFlag } from "../bootstrap/force-rules.js";
 import { OtherLogError } from "../bootstrap/matching-snapshot-record.js";
 import { refuseMisplacedLog } from "../bootstrap/misplaced-log.js";
 import type { Admission } from "../bootstrap/open-log.js";
@@ -21,9 +22,9 @@ import { founderUrls } from "./addresses.js";
 import { Callers } from "./callers.js";
 import { clusterNameOf } from "./cluster-name.js";
 import { ClusterSize } from "./cluster-size.js";
-import { hex, readToken, StatusExchange } from "./exchange.js";
+import { hex, joinPath, readToken, StatusExchange } from "./exchange.js";
 import { ForceHistory } from "./force-history.js";
-import { clearForceSpent, decideOnForce, markForceSpent } from "./forced-start.js";
+import { confirmForce } from "./forced-start.js";
 import { judgeIdentity } from "./identity.js";
 import { gatherFacts } from "./identity-facts.js";
 import { type Decision, type JoinRecord, readRecord, removeRecord, writeRecord } from "./join-record.js";
@@ -73,7 +74,7 @@ export class AutoMembership {
   private constructor(parts: JoinParts) {
     this.#parts = parts;
     this.#port = new SharedPeerPort(parts.env.network, {
-      serveJoin: (request) => parts.exchange.serve(request, (parsed) => this.#status(parsed)),
+      ownRoute: { path: joinPath, serve: (request) => parts.exchange.serve(request, (parsed) => this.#status(parsed)) },
       observe: ({ headers }) => parts.callers.noteSender(headers),
       refuse: ({ headers }) => {
         parts.callers.noteDial(headers);
@@ -155,13 +156,13 @@ export class AutoMembership {
     const record = await readRecord(env.disk, config.dataDir);
     const files = await memberFiles(env.disk, config);
     const decision = record?.kind === "founded" || record?.kind === "admitted" ? record : undefined;
-    if (!config.forceNewCluster) await clearForceSpent(this.#parts);
-    else if (files === "log") {
+    if (config.forceNewCluster && files === "log") {
       // While it asks the others, its responses tell them that it has the flag.
       this.#isForcing = true;
       await this.#listen(ports);
-      this.#isForcing = await decideOnForce(this.#parts);
+      this.#isForcing = await confirmForce(this.#parts);
     }
+    if (!this.#isForcing) await noteForceFlag(env.disk, config.dataDir, { isSet: config.forceNewCluster });
     // With either flag the operator has chosen these files, which overrides whatever was recorded.
     const keepsFiles = this.#isForcing || (files === "log" && config.unsafeRejoin);
     if (decision?.hasStarted === false && !keepsFiles) return this.#openFirstTime(ports, decision, { isResumed: true });
@@ -192,7 +193,7 @@ export class AutoMembership {
       return this.#enterAgain(ports, error.message);
     }
     if (this.#isForcing) {
-      await orAbandon(ports, opened, markForceSpent(this.#parts));
+      await orAbandon(ports, opened, noteForceFlag(env.disk, config.dataDir, { isSet: true }));
       const own = ownIdentity(this.#parts, opened, []);
       return { opened, admitted: [], hasMoved: hasMoved(own, judgeIdentity(gatherFacts(own, [], {}))) };
     }
@@ -282,7 +283,6 @@ export class AutoMembership {
     if (decision.kind === "founded") await ports.restore(founderConfig(this.#config, decision.founding));
     const opened = await this.#assemble(ports, decision);
     const begin = async (): Promise<void> => {
-      if (config.forceNewCluster) await markForceSpent(this.#parts);
       await writeRecord(env.disk, config.dataDir, { ...decision, hasStarted: true });
       const { memberId, clusterId } = opened.member;
       const step = decision.kind === "founded" ? "found" : "join";

@@ -1,12 +1,7 @@
-/**
- * Decides whether `--force-new-cluster` acts on a member with `--join`. After a forced start, the other members set their
- * data aside and rejoin. A flag that was left set by mistake would thus discard what they have committed without this member.
- */
+/** Asks the other members whether `--force-new-cluster` may act on a member with `--join`. They would set their data aside. */
 
-import { assert } from "@etcd-ts/api";
-import { shownUrl } from "@etcd-ts/cli";
+import { decideOnForce, type ForceFacts, wasForceSet } from "../bootstrap/force-rules.js";
 import { hexId } from "../peers/identity.js";
-import { replaceFile } from "../storage/backend/directory.js";
 import { founderUrls, higherOrdinalUrls, listsUrl } from "./addresses.js";
 import { isStranger } from "./cluster-name.js";
 import { loggedClusterId } from "./member-files.js";
@@ -15,35 +10,30 @@ import { advertisedUrls, type JoinParts, listenMs } from "./parts.js";
 import { Poll } from "./poll.js";
 import { votersIn } from "./witnesses.js";
 
-/** This file is written when the flag acts, and when a member with the flag gets its id. A start without the flag deletes it. */
-const markerName = "JOIN.forced";
-
-export interface ForceFacts {
+export interface ForceSurvey {
   readonly instance: string;
   readonly ownUrls: readonly string[];
-  /** The marker exists. */
-  readonly isLeftOver: boolean;
+  /** The flag has stayed set since an earlier start. */
+  readonly wasSet: boolean;
   readonly contacts: readonly Contact[];
 }
 
-/** Returns why the flag is ignored, or undefined if it acts. The cases are the rows of "A forced start" in docs/internals. */
-export function objectionToForce({ instance, ownUrls, isLeftOver, contacts }: ForceFacts): string | undefined {
+export function forceFactsOf({ instance, ownUrls, wasSet, contacts }: ForceSurvey): ForceFacts {
   const otherForcing = contacts.find((each) => each.kind === "starting" && (each.forcing ?? instance) !== instance);
   const others = contacts.filter(({ url }) => !ownUrls.includes(url));
+  // Members that wait to join have lost their data, so no quorum can return.
   const areMostWaiting = 2 * others.filter(({ kind }) => kind === "waiting").length > others.length;
-  if (hasQuorum(claimsIn(contacts), ownUrls))
-    return "enough members for a quorum are running; remove the flag, or stop them first to discard their data";
-  if (otherForcing !== undefined)
-    return `the member at ${shownUrl(otherForcing.url)} is starting with it too; give it to one member only`;
-  if (isLeftOver && !areMostWaiting)
-    return `it is left over from an earlier start; remove it, or delete ${markerName} in the data directory to force a new cluster again`;
-  return undefined;
+  return {
+    hasQuorum: hasQuorum(claimsIn(contacts), ownUrls),
+    otherForcingUrl: otherForcing?.url,
+    isLeftOver: wasSet && !areMostWaiting,
+  };
 }
 
-/** Asks the other members, and logs a warning if the flag is ignored. Resolves with whether it acts. Rejects with `DiskError`. */
-export async function decideOnForce(parts: JoinParts): Promise<boolean> {
+/** Resolves with whether the flag acts. Rejects with `DiskError`. */
+export async function confirmForce(parts: JoinParts): Promise<boolean> {
   const { env, config, join, size, callers, instance } = parts;
-  const isLeftOver = await env.disk.exists(`${config.dataDir}/${markerName}`);
+  const wasSet = await wasForceSet(env.disk, config.dataDir);
   const ownUrls = advertisedUrls(parts);
   const own = { clusterName: parts.clusterName, clusterId: await loggedClusterId(env, config) };
   const poll = new Poll(parts, () => ({}));
@@ -65,26 +55,8 @@ export async function decideOnForce(parts: JoinParts): Promise<boolean> {
   await poll.gather(allUrls, listenMs(parts), () => hasQuorum(running(), ownUrls));
   // The silence of a higher ordinal does not count, because most of those have never existed.
   const contacts = related().filter(({ kind, url }) => kind !== "silent" || urls().includes(url));
-  const reason = objectionToForce({ instance, ownUrls, isLeftOver, contacts });
-  if (reason === undefined) return true;
   const members = [...new Set(running().map(({ name }) => name))];
-  env.logger.log("warn", `automatic membership: ignoring --force-new-cluster, because ${reason}`, { members });
-  return false;
-}
-
-/** Keeps the flag from acting at the next start. Rejects with `DiskError`. */
-export function markForceSpent({ env, config }: JoinParts): Promise<void> {
-  assert(config.forceNewCluster, "the marker is written only at a start with the flag");
-  return replaceFile(env.disk, config.dataDir, markerName, "--force-new-cluster is ignored while this file exists\n");
-}
-
-/** Lets the flag act again. Rejects with `DiskError`. */
-export async function clearForceSpent({ env, config }: JoinParts): Promise<void> {
-  assert(!config.forceNewCluster, "the marker is deleted only at a start without the flag");
-  const path = `${config.dataDir}/${markerName}`;
-  if (!(await env.disk.exists(path))) return;
-  await env.disk.remove(path);
-  await env.disk.syncDirectory(config.dataDir);
+  return decideOnForce(env.logger, forceFactsOf({ instance, ownUrls, wasSet, contacts }), members);
 }
 
 /** The claims of the members that run, or are about to. */

@@ -2,6 +2,7 @@
 
 import type { JoinMismatch, Rival } from "@etcd-ts/api";
 import type { Member } from "../member/member.js";
+import { leaderLossTimeouts } from "../peers/exclusion.js";
 import { hexId } from "../peers/identity.js";
 import { listsUrl, sharesUrl } from "./addresses.js";
 import { otherJoinToken } from "./exchange.js";
@@ -9,9 +10,6 @@ import { type Contact, idOf } from "./messages.js";
 import type { OwnIdentity } from "./own-identity.js";
 import type { JoinParts } from "./parts.js";
 import { hasDiverged, isForcedApart, votersIn, type Witness, witnessesIn } from "./witnesses.js";
-
-/** A leader without a quorum steps down within two election timeouts, and its followers notice within two more. */
-const leaderLossTimeouts = 4;
 
 export class Rivals {
   readonly #parts: JoinParts;

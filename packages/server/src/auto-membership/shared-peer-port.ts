@@ -5,16 +5,16 @@
 
 import { type AbsenceCode, absenceHeader } from "@etcd-ts/api";
 import type { Listener, Network, ServedRequest } from "../env.js";
-import { joinPath } from "./exchange.js";
 
 type Handler = (request: ServedRequest) => void;
 
 export interface PeerPortHandlers {
-  serveJoin(request: ServedRequest): void;
+  /** The route that is served with or without a member. */
+  readonly ownRoute?: { readonly path: string; serve(request: ServedRequest): void };
   /** Sees the other requests while there is no member, and says why there is none. */
   refuse(request: ServedRequest): { readonly code?: AbsenceCode; readonly text: string };
   /** Sees the requests that the member gets. */
-  observe(request: ServedRequest): void;
+  observe?(request: ServedRequest): void;
 }
 
 export class SharedPeerPort {
@@ -34,7 +34,7 @@ export class SharedPeerPort {
       closeIdle: (url) => underlying.closeIdle?.(url),
       serve: async (url, handler) => {
         this.#serveMember = (request) => {
-          handlers.observe(request);
+          handlers.observe?.(request);
           handler(request);
         };
         await this.listen(url);
@@ -60,7 +60,8 @@ export class SharedPeerPort {
   }
 
   #serve(request: ServedRequest): void {
-    if (request.target === joinPath) this.#handlers.serveJoin(request);
+    const { ownRoute } = this.#handlers;
+    if (request.target === ownRoute?.path) ownRoute.serve(request);
     else if (this.#serveMember !== undefined) this.#serveMember(request);
     else this.#refuse(request);
   }

@@ -36,7 +36,7 @@ import { recordLogEnd, recordLoss } from "./lost-records.js";
 import { claimDirectory, liveDatabase } from "./open-database.js";
 import type { Admission, ConnectDiscovery, Identity, OpenedLog } from "./open-log.js";
 import { openLogin } from "./open-login.js";
-import { type OpenedStorage, openStorage, type StorageOptions } from "./open-storage.js";
+import { type OpenedStorage, openStorage, type StartChecks, type StorageOptions } from "./open-storage.js";
 import { openWithPlaceholder, type Placeholder } from "./placeholder.js";
 import { electionTicksOf } from "./restore-state.js";
 import { fitCommit, fitWalToDisk } from "./wal-size.js";
@@ -49,6 +49,8 @@ export interface OpenedMember {
   readonly log: Pick<MemoryStorage, "firstIndex" | "lastIndex" | "entries" | "term">;
   /** It is set when the database could not be opened, and has to be repaired. */
   readonly placeholder?: Placeholder | undefined;
+  /** Its log has, or is about to get, the founding of an empty cluster. */
+  readonly beganEmpty: boolean;
   /** The lock must be released last. */
   readonly lock: DiskLock;
 }
@@ -83,6 +85,7 @@ export interface MemberLimits {
 }
 
 export interface BootstrapOptions {
+  readonly checks: StartChecks;
   readonly makeTransport?: (identity: Identity) => PeerTransport;
   readonly metrics: MemberMetrics;
   /** The defaults are etcd's limits. */
@@ -155,7 +158,12 @@ async function openUnderLock(
   };
   const login = await openLogin(env, config, options.metrics.queues);
   const directories = { memberDirectory, walDirectory };
-  const storage: StorageOptions = { makeLive, assigned: login.assigned, ...storageSettings(plan, fitted) };
+  const storage: StorageOptions = {
+    makeLive,
+    assigned: login.assigned,
+    checks: options.checks,
+    ...storageSettings(plan, fitted),
+  };
   const opened: OpenedStorage & { readonly placeholder?: Placeholder } = await Promise.resolve(
     options.checkDatabase?.(memberDirectory),
   )
@@ -190,7 +198,8 @@ async function openUnderLock(
   });
   if (placeholder !== undefined) member.startWithoutDatabase(placeholder.cause);
   const peers = new Map(log.members.map(({ id, peerUrls }) => [id, peerUrls]));
-  return { member, peers, log: log.log, wal: log.wal, placeholder };
+  const beganEmpty = log.bootstrapPeers !== undefined || (log.markedIndex === 0 && log.log.lastIndex() > 0);
+  return { member, peers, log: log.log, wal: log.wal, placeholder, beganEmpty };
 }
 
 function withDatabaseDefaults(env: Env, memoryLimitBytes: number | undefined, mayBlockLoop: () => boolean): Env {

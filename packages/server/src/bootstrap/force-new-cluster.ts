@@ -1,83 +1,56 @@
 /**
- * `--force-new-cluster`: the way out when a majority is lost for good. What this member holds is taken as committed as
- * far as it was known to be, the rest of its log is dropped, and all other members are removed by entries that no
- * quorum has acknowledged.
- *  Source: etcd server/etcdserver/bootstrap.go bootstrapWALFromSnapshot, server/storage/util.go CreateConfigChangeEnts.
+ * `--force-new-cluster` is a recovery with this member as its source, which keeps no other member.
+ * Source of the flag: etcd server/etcdserver/bootstrap.go bootstrapWALFromSnapshot.
  */
 
-import { messageBytes } from "@etcd-ts/api";
-import { decodeConfChange, encodeConfChange, sizeConfChange } from "@etcd-ts/api/raftpb";
-import { type ConfChange, ConfChangeType, type Entry, EntryType, type HardState } from "@etcd-ts/raft";
+import { decodeConfChange } from "@etcd-ts/api/raftpb";
+import { ConfChangeType, type Entry, EntryType } from "@etcd-ts/raft";
 import type { Member } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
-import type { Env } from "../env.js";
-import { hexId } from "../peers/identity.js";
-import type { OpenedWal } from "../storage/wal/wal.js";
+import { jumpFrom, type Position } from "../storage/revision-jump.js";
+import type { Identity } from "./open-log.js";
+import type { StoredPlan } from "./stored-plan.js";
 
-interface Identity {
-  readonly memberId: bigint;
-  readonly clusterId: bigint;
-  /** Members as of the last entry that the database has. */
-  readonly applied: { readonly index: number; readonly members: readonly Member[] };
+export interface ForcedMember extends Identity {
+  /** The members as of the last entry that the database has applied, and the entries after that one. */
+  readonly members: readonly Member[];
+  readonly entries: readonly Entry[];
+  readonly commit: number;
+  readonly lastIndex: number;
+  readonly lastTerm: number;
+  /** The highest numbers that are known to be used. */
+  readonly highest: Position;
 }
 
-/** What raft starts from, durable in the log. Rejects with `BootstrapError` or `DiskError`. */
-export async function forceNewCluster(
-  env: Pick<Env, "logger">,
-  opened: Pick<OpenedWal, "entries" | "hardState" | "wal">,
-  { memberId, clusterId, applied }: Identity,
-  beforeChange?: () => Promise<void>,
-): Promise<{ readonly hardState: HardState; readonly entries: readonly Entry[] }> {
-  const commit = Math.max(opened.hardState.commit, applied.index);
-  const committed = opened.entries.filter(({ index }) => index <= commit);
-  if (committed.length < opened.entries.length) {
-    env.logger.log("info", "discarding uncommitted WAL entries", {
-      "entry-index": commit + 1,
-      "commit-index-from-wal": commit,
-      "number-of-discarded-entries": opened.entries.length - committed.length,
-    });
-  }
-  const ids = membersAfter(
-    applied.members,
-    committed.filter(({ index }) => index > applied.index),
+/** Undefined if there is no other member. Throws `BootstrapError`. */
+export function forcedPlan(member: ForcedMember, nowMs: number): StoredPlan | undefined {
+  const { memberId, members, entries, lastIndex, lastTerm, highest } = member;
+  const committed = rolesAfter(
+    members,
+    entries.filter(({ index }) => index <= member.commit),
   );
-  if (ids.get(memberId) !== "voter") {
-    // No voter would be left.
+  // No voter would be left.
+  if (committed.get(memberId) !== "voter")
     throw new BootstrapError("--force-new-cluster needs the data of a voting member");
-  }
-  env.logger.log("warn", '--force-new-cluster reuses the revisions of lost writes, and "etcdctl recover" does not', {
-    advice: "see docs/incidents/quorum.md",
-  });
-  await beforeChange?.();
-  const others = [...ids.keys()].filter((id) => id !== memberId).sort((a, b) => (a < b ? -1 : 1));
-  const { term } = opened.hardState;
-  const removals = others.map((nodeId, i) => removal(nodeId, term, commit + 1 + i));
-  const hardState = { ...opened.hardState, commit: commit + removals.length };
-  if (removals.length > 0) await opened.wal.save(hardState, removals);
-  env.logger.log("info", "forcing restart member", {
-    "cluster-id": hexId(clusterId),
-    "local-member-id": hexId(memberId),
-    "wal-commit-index": opened.hardState.commit,
-    "commit-index": hardState.commit,
-  });
-  return { hardState, entries: [...committed, ...removals] };
+  const others = [...committed, ...rolesAfter(members, entries)].filter(([id]) => id !== memberId);
+  if (others.length === 0) return undefined;
+  // Nothing can have been committed without the only voter, so no revision is lost.
+  const next = others.some(([, role]) => role === "voter")
+    ? jumpFrom(highest, [nowMs])
+    : { index: lastIndex + 1, term: highest.term + 1, revision: 0 };
+  const ids = { clusterId: String(member.clusterId), source: String(memberId) };
+  return { ...ids, lastIndex, lastTerm, kept: [], ...next, isForced: true };
 }
 
-function membersAfter(members: readonly Member[], entries: readonly Entry[]): ReadonlyMap<bigint, "voter" | "learner"> {
-  const ids = new Map<bigint, "voter" | "learner">();
-  for (const { id, isLearner } of members) ids.set(id, isLearner ? "learner" : "voter");
+function rolesAfter(members: readonly Member[], entries: readonly Entry[]): ReadonlyMap<bigint, "voter" | "learner"> {
+  const roles = new Map<bigint, "voter" | "learner">();
+  for (const { id, isLearner } of members) roles.set(id, isLearner ? "learner" : "voter");
   for (const { type, data } of entries) {
     if (type !== EntryType.confChange || data === undefined) continue;
     const { type: kind, nodeId } = decodeConfChange(data);
-    if (kind === ConfChangeType.addNode) ids.set(nodeId, "voter");
-    else if (kind === ConfChangeType.addLearnerNode) ids.set(nodeId, "learner");
-    else if (kind === ConfChangeType.removeNode) ids.delete(nodeId);
+    if (kind === ConfChangeType.addNode) roles.set(nodeId, "voter");
+    else if (kind === ConfChangeType.addLearnerNode) roles.set(nodeId, "learner");
+    else if (kind === ConfChangeType.removeNode) roles.delete(nodeId);
   }
-  return ids;
-}
-
-function removal(nodeId: bigint, term: number, index: number): Entry {
-  const change: Pick<ConfChange, "nodeId" | "type"> = { type: ConfChangeType.removeNode, nodeId };
-  const data = messageBytes({ size: sizeConfChange, encode: encodeConfChange }, change);
-  return { type: EntryType.confChange, term, index, data };
+  return roles;
 }

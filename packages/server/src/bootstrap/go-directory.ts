@@ -19,6 +19,7 @@ import { v2Membership } from "../peers/v2-membership.js";
 import { removeCurrent } from "../storage/backend/directory.js";
 import { checkpointDirectory } from "../storage/checkpoint/checkpoint-files.js";
 import { describeRecordedDamage, recordedDamage } from "../storage/data-record.js";
+import { readPendingRestore, removePendingRestore } from "../storage/pending-restore.js";
 import { savedJournalPath } from "../storage/saved-journal.js";
 import type { ImageFacts } from "../storage/snapshot/database-image.js";
 import { saveImage } from "../storage/snapshot/save-image.js";
@@ -29,6 +30,7 @@ import { crashCountPath } from "./crash-counter.js";
 import { liveDirectory } from "./find-database.js";
 import { isImportOutdated, notePath } from "./outdated-import.js";
 import { type OfflineEnv, withStoppedMember } from "./stopped-member.js";
+import { hasPlan } from "./stored-plan.js";
 
 const note = `This is the data directory of a member of etcd-ts. Go etcd starts from it after
 
@@ -74,6 +76,11 @@ export async function convertToGo(env: OfflineEnv, config: MemberConfig): Promis
   // Go's format has no place for the finding.
   const finding = await recordedDamage(disk, directory);
   if (finding !== undefined) throw new BootstrapError(describeRecordedDamage(directory, finding));
+  if ((await hasPlan(disk, member)) || (await readPendingRestore(disk, member))?.isExact === false) {
+    throw new BootstrapError(
+      `${config.dataDir} has an unfinished restore or recovery, whose revision jump Go etcd would leave out; start etcd-ts on it once, or restore it again with --for-go`,
+    );
+  }
   const snap = `${member}/snap`;
   await disk.makeDirectory(snap);
   const stopped = { config, scratchDirectory: `${snap}/tmp`, prepare: downgradeOnlyVoter };
@@ -90,6 +97,7 @@ export async function convertToGo(env: OfflineEnv, config: MemberConfig): Promis
   await disk.rename(`${snap}/converted`, `${snap}/db`);
   await disk.syncDirectory(snap);
   await removeCurrent(disk, member);
+  await removePendingRestore(disk, member);
   for (const path of [
     `${snap}/${formerName}`,
     `${member}/LOCK`,

@@ -14,6 +14,7 @@ import { difference, isSameText } from "../config/peer-urls.js";
 import type { Env } from "../env.js";
 import { hexId, parseHexId } from "../peers/identity.js";
 import { parseMembers } from "../peers/member-list.js";
+import { restoreHeader } from "../peers/restore-id.js";
 import { replaceOrRestore, upgradeFirst, withAdvice } from "../storage/recovery-advice.js";
 import { isUnsupportedPeer, serverVersion } from "../version.js";
 
@@ -21,6 +22,8 @@ import { isUnsupportedPeer, serverVersion } from "../version.js";
 export interface ExistingCluster {
   readonly clusterId: bigint;
   readonly members: readonly Member[];
+  /** See peers/restore-id.ts. */
+  readonly restoreId?: string | undefined;
 }
 
 const timeoutMs = 10_000;
@@ -31,7 +34,7 @@ const responseBytesMax = 16 * 1024 * 1024;
 
 /** Tries the URLs in order, and uses the first response. Undefined if none responds. */
 export async function fetchCluster(
-  env: Env,
+  env: Pick<Env, "logger" | "network">,
   urls: readonly string[],
   options: { readonly timeoutMs: number; readonly logsFailures: boolean } = { timeoutMs, logsFailures: true },
 ): Promise<ExistingCluster | undefined> {
@@ -45,13 +48,17 @@ export async function fetchCluster(
       });
     const clusterId = parseHexId(response?.headers["x-etcd-cluster-id"]);
     const members = response?.status === 200 ? parseMembers(response.body) : undefined;
-    if (clusterId !== undefined && members !== undefined) return { clusterId, members };
+    if (clusterId !== undefined && members !== undefined)
+      return { clusterId, members, restoreId: response?.headers[restoreHeader] };
   }
   return undefined;
 }
 
 /** Asks all URLs at once, and returns the responses that arrive in time. */
-export async function fetchClusters(env: Env, urls: readonly string[]): Promise<readonly ExistingCluster[]> {
+export async function fetchClusters(
+  env: Pick<Env, "logger" | "network">,
+  urls: readonly string[],
+): Promise<readonly ExistingCluster[]> {
   const options = { timeoutMs: surveyTimeoutMs, logsFailures: false };
   const responses = await Promise.all(urls.map((url) => fetchCluster(env, [url], options)));
   return responses.filter((cluster) => cluster !== undefined);

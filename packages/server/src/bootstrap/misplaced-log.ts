@@ -39,7 +39,7 @@ export async function refuseMisplacedLog(
 }
 
 /** Whether the log ends with a restore's snapshot record. */
-async function isAsRestored({ disk, digest }: Env, directory: string): Promise<boolean> {
+export async function isAsRestored({ disk, digest }: Env, directory: string): Promise<boolean> {
   const segments = await listSegments(disk, directory);
   if (segments.length !== 1) return false;
   try {

@@ -19,12 +19,10 @@ import { type OpenedWal, Wal, type WalOptions } from "../storage/wal/wal.js";
 import { checkConfiguredMember } from "./configured-member.js";
 import { type DiscoveryService, discoverMembers } from "./discovery.js";
 import type { MemberDirectories } from "./find-database.js";
-import { forceNewCluster } from "./force-new-cluster.js";
 import { refuseOlderCluster, refuseWrongMembers } from "./import-checks.js";
 import { checkForgotNothing, checkLearners, checkNotBootstrapped, joinCluster } from "./join.js";
 import { clearLossEvidence, readLossEvidence } from "./lost-records.js";
 import { type DatabaseFacts, findMatchingRecord } from "./matching-snapshot-record.js";
-import { noteForcedStart } from "./restored-history.js";
 
 export interface Identity {
   readonly memberId: bigint;
@@ -104,7 +102,7 @@ async function openChecked(
   return { mark, opened: await Wal.open(env, directories.walDirectory, mark, { ...options, read, check: checkAll }) };
 }
 
-function acceptsLoss({ forceNewCluster, unsafeRejoin }: MemberConfig): boolean {
+export function acceptsLoss({ forceNewCluster, unsafeRejoin }: MemberConfig): boolean {
   return forceNewCluster || unsafeRejoin;
 }
 
@@ -117,10 +115,7 @@ async function reopenLog(
 ): Promise<OpenedLog> {
   const { mark, opened } = await openChecked(env, directories, config, state, options);
   try {
-    const log = await resumeLog(env, directories, config, { ...state, mark, opened }, options);
-    // A start that is refused must leave the evidence, or the next one would be let in without a flag.
-    if (acceptsLoss(config)) await clearLossEvidence(env.disk, directories.memberDirectory);
-    return log;
+    return await resumeLog(env, directories.walDirectory, config, { ...state, mark, opened }, options);
   } catch (error) {
     await Promise.allSettled([opened.wal.close()]);
     throw error;
@@ -129,7 +124,7 @@ async function reopenLog(
 
 async function resumeLog(
   env: Env,
-  { memberDirectory, walDirectory: directory }: MemberDirectories,
+  directory: string,
   config: MemberConfig,
   state: RestoredState & { readonly mark: SnapshotMark; readonly opened: OpenedWal },
   options: LogOptions,
@@ -150,18 +145,12 @@ async function resumeLog(
     const message = "discovery token is ignored since cluster already initialized; valid logs are found";
     env.logger.log("warn", message, { "wal-dir": directory });
   }
-  let { hardState, entries } = opened;
-  if (config.forceNewCluster) {
-    const applied = { index: consistent.index, members: state.membership.members() };
-    const note = (): Promise<void> => noteForcedStart(env.disk, memberDirectory);
-    ({ hardState, entries } = await forceNewCluster(env, opened, { memberId: nodeId, clusterId, applied }, note));
-  } else {
-    env.logger.log("info", "restarting local member", {
-      "cluster-id": clusterId.toString(16),
-      "local-member-id": nodeId.toString(16),
-      "commit-index": hardState.commit,
-    });
-  }
+  const { hardState, entries } = opened;
+  env.logger.log("info", "restarting local member", {
+    "cluster-id": clusterId.toString(16),
+    "local-member-id": nodeId.toString(16),
+    "commit-index": hardState.commit,
+  });
   const log = new MemoryStorage();
   const confState = state.membership.confState();
   log.applySnapshot({ data: undefined, metadata: { index: mark.index, term: mark.term, confState } });

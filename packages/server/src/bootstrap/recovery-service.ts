@@ -16,7 +16,7 @@ import type { MemberConfig } from "../config/member-config.js";
 import type { Env, Timer } from "../env.js";
 import type { Member } from "../member/member.js";
 import { promoteMember } from "../member/promotion.js";
-import { jumpFrom } from "./recovery-jump.js";
+import { jumpFrom } from "../storage/revision-jump.js";
 import { removePlan, type StoredPlan, writePlan } from "./stored-plan.js";
 
 export interface RecoveryPorts {

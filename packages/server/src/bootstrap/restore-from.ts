@@ -79,7 +79,7 @@ async function restoreUnderLock(env: Env, config: MemberConfig): Promise<void> {
   try {
     await Repository.use(config.restoreFrom, options, async (backups) => {
       await refuseFile(env, backups.store.directory);
-      const { point, fingerprint, bumpRevision } = await findFoundingBackup(backups, {
+      const { point, fingerprint, highestRevision } = await findFoundingBackup(backups, {
         history: config.restoreHistory || undefined,
         revision: config.restoreRevision || undefined,
         time: config.restoreTime ? parsePastTime(config.restoreTime, env.clock.wallTime()) : undefined,
@@ -97,7 +97,8 @@ async function restoreUnderLock(env: Env, config: MemberConfig): Promise<void> {
       }
       await restoreSnapshot(env, {
         ...{ ...founders, initialClusterToken: token, dataDir: `${staging}/data`, walDir },
-        ...{ file: backups.store.location, point, skipHashCheck: false, bumpRevision, markCompacted: true },
+        ...{ file: backups.store.location, point, skipHashCheck: false, bumpRevision: "start" },
+        founding: { fingerprint, highestRevision },
       });
       await writeRestoredHistory(disk, `${staging}/data/member`, { history: history.id, revision, mark: point.mark });
       await disk.remove(`${dataDir}/member/LOCK`);

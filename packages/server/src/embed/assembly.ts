@@ -15,13 +15,16 @@ import { memberProbe } from "../member/probe.js";
 import { promoteHere } from "../member/promotion.js";
 import { corruptionOptions } from "../peers/peer-hashes.js";
 import { PeerNetwork } from "../peers/peer-network.js";
+import { restoreIdOf } from "../peers/restore-id.js";
 import { RepairService } from "../repair/repair-service.js";
 import type { Repairer } from "../repair/repairer.js";
 import { requestTimeoutMs } from "../request-timeout.js";
 
 export interface AssemblyOptions extends Omit<BootstrapOptions, "makeTransport"> {
-  /** This member was removed from the cluster: it must stop. */
-  removed(): void;
+  /** See `PeerNetworkOptions`. */
+  readonly reportRemoval?: (() => void) | undefined;
+  /** The member must stop: it was removed, or for the given reason. */
+  removed(reason?: string): void;
 }
 
 export interface AssembledMember extends Omit<OpenedMember, "peers"> {
@@ -52,11 +55,13 @@ export async function assembleMember(
   const peers = network;
   assert(peers !== undefined, "a member is opened with its transport");
   const { member, placeholder } = opened;
+  const restoreId = (): string | undefined => restoreIdOf(member, opened);
+  peers.restoreId = restoreId;
   const peerUrls = config.initialAdvertisePeerUrls.map((url) => url.text);
   const repair = new RepairService({
     ...env,
     member,
-    local: { memberId: member.memberId, clusterId: member.clusterId, peerUrls: () => peerUrls },
+    local: { memberId: member.memberId, clusterId: member.clusterId, peerUrls: () => peerUrls, restoreId },
     silenceMsMax: config.raftReadTimeoutMs,
     peerIds: placeholder?.peerIds,
     connect: (peer) => peers.addPeer(peer.id, peer.peerUrls),
@@ -70,7 +75,7 @@ export async function assembleMember(
     hasPeers: placeholder !== undefined || firstPeers.size > 1 || member.membership.members().length > 1,
     versions: new VersionMonitor(member, () => peers.versions()),
     corruption: new CorruptionMonitor({
-      ...corruptionOptions(env, member, config),
+      ...corruptionOptions(env, member, config, restoreId),
       reportOutvoted: (id, revision) => repair.reportOutvoted(id, revision),
     }),
     repairer: repair.repairer,
@@ -95,6 +100,8 @@ function makeNetwork(env: Env, config: MemberConfig, identity: Identity, options
       versionBody: (asked) => versionBody(memberProbe(asked)),
       promote: (asked, id, done) => void promoteHere(asked, id, config, done),
     },
-    removed: () => options.removed(),
+    memberDirectory: `${config.dataDir}/member`,
+    reportRemoval: options.reportRemoval,
+    removed: (reason) => options.removed(reason),
   });
 }

@@ -1,6 +1,7 @@
 /** Finds the running peers of a member that has lost its member table. They keep dialling it, and say where they are. */
 
 import { Callers } from "../auto-membership/callers.js";
+import { joinPath } from "../auto-membership/exchange.js";
 import { sleep } from "../auto-membership/parts.js";
 import { SharedPeerPort } from "../auto-membership/shared-peer-port.js";
 import type { Clock, Env } from "../env.js";
@@ -19,13 +20,12 @@ export class DiallingPeers {
     this.#clock = clock;
     this.#callers = new Callers(clock, Number.POSITIVE_INFINITY, "");
     this.port = new SharedPeerPort(network, {
-      serveJoin: (request) => request.respond(404, {}, "404 page not found\n"),
+      ownRoute: { path: joinPath, serve: (request) => request.respond(404, {}, "404 page not found\n") },
       refuse: ({ headers }) => {
         if (clusterId !== undefined && headers["x-etcd-cluster-id"] === hexId(clusterId))
           this.#callers.noteDial(headers);
         return { text: "it is starting" };
       },
-      observe: () => {},
     });
   }
 

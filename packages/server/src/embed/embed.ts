@@ -41,7 +41,7 @@ import { enableAuthentication, readRootPassword } from "./initial-root.js";
 import { MemberEnd } from "./member-end.js";
 import { type Opening, Reopener } from "./reopener.js";
 import type { TlsInUse } from "./resource-rows.js";
-import { serveWaitingProbes } from "./waiting-probes.js";
+import { WaitingProbes } from "./waiting-probes.js";
 
 /** A member that runs in this process. */
 export interface Etcd {
@@ -129,12 +129,13 @@ async function runMember(
   const env = { ...world, clock: supervisedClock(world.clock, failed) };
   if (!options.hasLoggedStart) env.logger.log("info", "starting an etcd server", startFields(config));
   const crashes = new CrashCounter(env, probeLmdb);
-  const closeProbes = config.join && serveWaitingProbes(access.ports, env.logger);
+  const probes = new WaitingProbes(access.ports, env.logger);
+  if (config.join !== undefined) probes.serve();
   try {
     const backup = await openContinuousBackup(env, config, fullIntervalMs);
     const assembled = await enterCluster(env, config, {
       ...entryOptions(env, config, crashes),
-      failed,
+      ...{ failed, hasFreshPlan: opening.isReopening, onWaiting: () => probes.serve() },
       removed: (reason) => end.removed({ rejoins: config.join !== undefined, reason }),
     });
     const { member, autoMembership } = assembled;
@@ -159,7 +160,7 @@ async function runMember(
       await backup?.stop(); // After the last write of a client.
       await member.stop();
       if (!config.memory) await saveJournal(env, config.dataDir, member);
-      await Promise.all([autoMembership?.close(), closeProbes?.()]);
+      await Promise.all([autoMembership?.close(), probes.close()]);
       await access.ports.close();
       await crashes.ended();
       await assembled.lock.release();
@@ -170,7 +171,7 @@ async function runMember(
     opening.running(close);
     autoMembership?.start();
     clients.start();
-    await closeProbes?.();
+    await probes.close();
     await becomeReady({ ...surroundings, world: env }, assembled, { end, clientUrls: clients.advertisedUrls });
     clients.serve();
     crashes.serving();
@@ -180,7 +181,7 @@ async function runMember(
     env.logger.log("info", "ready to serve client requests");
     return { clientUrls: clients.advertisedUrls, member };
   } catch (error) {
-    await Promise.all([closeProbes?.(), close()]).then(() => crashes.ended());
+    await Promise.all([probes.close(), close()]).then(() => crashes.ended());
     throw error;
   }
 }
@@ -230,7 +231,11 @@ function once(close: () => Promise<void>): () => Promise<void> {
 }
 
 /** What a member needs from this process to open its data and enter its cluster. */
-function entryOptions(env: Env, config: MemberConfig, crashes: CrashCounter): Omit<EntryOptions, "failed" | "removed"> {
+function entryOptions(
+  env: Env,
+  config: MemberConfig,
+  crashes: CrashCounter,
+): Omit<EntryOptions, "failed" | "hasFreshPlan" | "onWaiting" | "removed"> {
   return {
     listenUrls: config.listenPeerUrls.map((url) => url.text),
     restore: (founder) => restoreFromBackup(env, founder),

@@ -2,20 +2,27 @@
 
 import { AutoMembership } from "../auto-membership/auto-membership.js";
 import { isFromDemotedLeader } from "../bootstrap/demoted-leader.js";
+import { decideOnForce, noteForceFlag, wasForceSet } from "../bootstrap/force-rules.js";
+import { confirmForce } from "../bootstrap/force-survey.js";
+import type { StartChecks } from "../bootstrap/open-storage.js";
 import { checkOrphanedLog, findOrphanedLog } from "../bootstrap/orphaned-log.js";
-import type { MemberConfig } from "../config/member-config.js";
+import { meetRestoredMembers } from "../bootstrap/restore-meeting.js";
+import type { JoinConfig, MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import { hexId } from "../peers/identity.js";
 import { type AssembledMember, type AssemblyOptions, assembleMember } from "./assembly.js";
 import { DiallingPeers } from "./dialling-peers.js";
+import { startingPort } from "./starting-port.js";
 
-export interface EntryOptions extends AssemblyOptions {
+export interface EntryOptions extends Omit<AssemblyOptions, "checks" | "reportRemoval"> {
   /** The peer port listens at these URLs. */
   readonly listenUrls: readonly string[];
+  /** This process has just accepted the plan of a recovery. */
+  readonly hasFreshPlan: boolean;
   /** Gives a founder its data from a backup, unless it has some. */
   restore(config: MemberConfig): Promise<void>;
-  /** The member must stop: it was removed, or `--join` has found this fault with its identity. */
-  removed(reason?: string): void;
+  /** The start waits for other members, which may take long. */
+  onWaiting(): void;
 }
 
 export interface EnteredMember extends AssembledMember {
@@ -23,15 +30,42 @@ export interface EnteredMember extends AssembledMember {
   readonly autoMembership?: Pick<AutoMembership, "close" | "start" | "stop">;
 }
 
-export async function enterCluster(env: Env, config: MemberConfig, options: EntryOptions): Promise<EnteredMember> {
-  if (config.join === undefined) return enterWithoutJoin(env, config, options);
+export async function enterCluster(given: Env, config: MemberConfig, options: EntryOptions): Promise<EnteredMember> {
+  const { port, route } = startingPort(given, options.listenUrls, options.onWaiting);
+  const env = { ...given, network: port.network };
+  const checks: StartChecks = {
+    hasFreshPlan: options.hasFreshPlan,
+    // With `--join`, the flag is decided on before the member is opened.
+    confirmForce: async (own) => config.join !== undefined || confirmForce(env, config, route, own),
+    meetRestoredMembers: () => meetRestoredMembers(env, config, route),
+  };
+  try {
+    const entered = await (config.join === undefined
+      ? enterWithoutJoin(env, config, { ...options, checks })
+      : enterWithJoin(env, { ...config, join: config.join }, { ...options, checks }));
+    const connect: EnteredMember["connect"] = (urls) => entered.connect(urls).finally(() => route.end());
+    return { ...entered, connect, lock: { release: () => port.close().finally(() => entered.lock.release()) } };
+  } catch (error) {
+    await port.close();
+    throw error;
+  }
+}
+
+type CheckedOptions = EntryOptions & Pick<AssemblyOptions, "checks">;
+
+async function enterWithJoin(
+  env: Env,
+  config: MemberConfig & { readonly join: JoinConfig },
+  options: CheckedOptions,
+): Promise<EnteredMember> {
   const autoMembership = await AutoMembership.create(env, config, config.join, options.metrics);
-  const removed = (): void => autoMembership.noteRemoval();
+  const reportRemoval = (): void => autoMembership.noteRemoval();
   const assembled = await autoMembership.open({
     listenUrls: options.listenUrls,
     restore: options.restore,
     removed: (reason) => options.removed(reason),
-    assemble: (ownEnv, ownConfig, admission) => assembleMember(ownEnv, ownConfig, { ...options, admission, removed }),
+    assemble: (ownEnv, ownConfig, admission) =>
+      assembleMember(ownEnv, ownConfig, { ...options, admission, reportRemoval }),
     abandon: ({ member, lock }) => {
       options.metrics.removePeer(hexId(member.memberId));
       return member.stop().finally(() => lock.release());
@@ -40,7 +74,8 @@ export async function enterCluster(env: Env, config: MemberConfig, options: Entr
   return { ...assembled, autoMembership };
 }
 
-async function enterWithoutJoin(env: Env, config: MemberConfig, options: EntryOptions): Promise<AssembledMember> {
+async function enterWithoutJoin(env: Env, given: MemberConfig, options: CheckedOptions): Promise<AssembledMember> {
+  const config = await withoutLeftOverForce(env, given);
   const orphan = await findOrphanedLog(env, config);
   const peers = orphan && new DiallingPeers(env, orphan.clusterId);
   try {
@@ -50,6 +85,10 @@ async function enterWithoutJoin(env: Env, config: MemberConfig, options: EntryOp
     await options.restore(config);
     const ownEnv = peers === undefined ? env : { ...env, network: peers.port.network };
     const assembled = await assembleMember(ownEnv, config, options);
+    await noteForceFlag(env.disk, config.dataDir, { isSet: given.forceNewCluster }).catch(async (error: unknown) => {
+      await assembled.member.stop().finally(() => assembled.lock.release());
+      throw error;
+    });
     // With `--join`, the watch over the member's identity does this.
     assembled.peers.ignore(
       (message) => isFromDemotedLeader(assembled.member, message),
@@ -60,4 +99,10 @@ async function enterWithoutJoin(env: Env, config: MemberConfig, options: EntryOp
     await peers?.port.close();
     throw error;
   }
+}
+
+async function withoutLeftOverForce({ disk, logger }: Env, config: MemberConfig): Promise<MemberConfig> {
+  if (!config.forceNewCluster) return config;
+  const facts = { hasQuorum: false, otherForcingUrl: undefined, isLeftOver: await wasForceSet(disk, config.dataDir) };
+  return { ...config, forceNewCluster: decideOnForce(logger, facts, []) };
 }

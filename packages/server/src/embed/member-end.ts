@@ -74,25 +74,26 @@ export class MemberEnd {
 
   /**
    * A removal is not a failure, and a restart would learn the same. A member that `rejoins` needs a restart for that,
-   * so it exits with a failure status. `reason` replaces the message of a plain removal. Source: etcd server.go run.
+   * so it exits with a failure status. So does one that stops for another `reason`. Source: etcd server.go run.
    */
   removed(
     { rejoins, reason }: { readonly rejoins: boolean; readonly reason?: string | undefined } = { rejoins: false },
   ): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
+    const isRemoval = !rejoins && reason === undefined;
     const { logger, process } = this.#env;
     const error = new Error(reason ?? "the member has been permanently removed from the cluster");
     this.#cause = error;
     logger.log("warn", "server error", { error: error.message });
     const advice =
       "automatic membership: this member stops; its next start checks whether it has a place in the cluster";
-    logger.log("warn", rejoins ? advice : "data-dir used by this member must be removed");
+    if (rejoins || isRemoval) logger.log("warn", rejoins ? advice : "data-dir used by this member must be removed");
     const { walDir } = this.#options;
-    if (!rejoins && walDir !== undefined)
+    if (isRemoval && walDir !== undefined)
       logger.log("warn", "the files in --wal-dir must be removed with it", { "wal-dir": walDir });
     if (this.#options.onFailure !== undefined) this.#options.onFailure(error);
-    else void this.#options.close().finally(() => process.exit(rejoins ? 1 : 0));
+    else void this.#options.close().finally(() => process.exit(isRemoval ? 0 : 1));
   }
 }
 

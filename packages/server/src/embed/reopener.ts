@@ -4,6 +4,7 @@ import type { Clock } from "../env.js";
 
 /** What one opening of the member is given. */
 export interface Opening {
+  readonly isReopening: boolean;
   /** Call this once the member runs, with what closes it whether or not it is ready. It throws if the caller has closed. */
   running(close: () => Promise<void>): void;
   /** Call this at most once, after `running`. */
@@ -39,7 +40,7 @@ export class Reopener<Opened> {
 
   /** Resolves when the first opening is ready, or one that has taken its place. */
   async start(): Promise<void> {
-    this.#latest = this.#open();
+    this.#latest = this.#open({ isReopening: false });
     for (let awaited: Promise<Opened> | undefined; awaited !== this.#latest; ) {
       awaited = this.#latest;
       await Promise.allSettled([awaited]);
@@ -59,7 +60,7 @@ export class Reopener<Opened> {
     });
   }
 
-  async #open(): Promise<Opened> {
+  async #open({ isReopening }: Pick<Opening, "isReopening">): Promise<Opened> {
     const throwIfClosed = (): void => {
       if (this.#isClosed) throw new Error("the member was closed");
     };
@@ -68,7 +69,7 @@ export class Reopener<Opened> {
       throwIfClosed();
       this.#closeRunning = close;
     };
-    this.#ready = await this.#ports.open({ running, reopen: () => this.#reopen() });
+    this.#ready = await this.#ports.open({ isReopening, running, reopen: () => this.#reopen() });
     return this.#ready;
   }
 
@@ -76,7 +77,9 @@ export class Reopener<Opened> {
     const close = this.#closeRunning;
     if (close === undefined || this.#isClosed) return;
     this.#closeRunning = undefined;
-    const next = Promise.all([close(), Promise.allSettled([this.#latest])]).then(() => this.#open());
+    const next = Promise.all([close(), Promise.allSettled([this.#latest])]).then(() =>
+      this.#open({ isReopening: true }),
+    );
     this.#latest = next;
     next.catch((error: unknown) => {
       // Before the member has been ready, `start` rejects.

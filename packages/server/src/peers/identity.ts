@@ -5,6 +5,7 @@
  */
 
 import { minClusterVersion, serverVersion } from "../version.js";
+import { restoreHeaders } from "./restore-id.js";
 
 /** This member, as its peers know it. */
 export interface LocalIdentity {
@@ -12,6 +13,8 @@ export interface LocalIdentity {
   readonly clusterId: bigint;
   /** Own advertised peer URLs. */
   peerUrls(): readonly string[];
+  /** See restore-id.ts. */
+  restoreId?(): string | undefined;
   readonly leaderPriority?: number | undefined;
 }
 
@@ -51,6 +54,7 @@ export function requestHeaders(local: LocalIdentity): Record<string, string> {
     [retriesHeader]: "1",
     [batchesHeader]: "1",
     ...priorityHeaders(local),
+    ...restoreHeaders(local.restoreId?.()),
     "x-peerurls": local.peerUrls().join(","),
   };
 }

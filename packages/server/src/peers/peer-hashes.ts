@@ -10,6 +10,7 @@ import type { Standing } from "../quarantine/data-state.js";
 import { standingHeaders, standingIn } from "./data-standing.js";
 import { hexId } from "./identity.js";
 import { compareDigests } from "./peer-digests.js";
+import { restoreHeaders } from "./restore-id.js";
 
 export interface PeerHashPorts {
   readonly network: Network;
@@ -18,6 +19,7 @@ export interface PeerHashPorts {
   readonly timeoutMs: number;
   /** This member's. */
   standing(): Standing;
+  restoreId?(): string | undefined;
   /** Called with the reason why a member's response is missing. */
   failed(id: bigint, reason: string): void;
 }
@@ -27,12 +29,14 @@ export function corruptionOptions(
   env: Pick<Env, "network" | "logger">,
   member: Member,
   config: Pick<MemberConfig, "corruptCheckMs" | "compactHashCheckMs" | "featureGates">,
+  restoreId?: () => string | undefined,
 ): CorruptionMonitorOptions {
   const ports: PeerHashPorts = {
     network: env.network,
     clusterId: member.clusterId,
     timeoutMs: member.requestTimeoutMs,
     standing: () => member.quarantine.data.standing,
+    restoreId: () => restoreId?.(),
     failed: (id, error) => {
       env.logger.log("warn", "failed hash kv request", { "remote-peer-id": id.toString(16), error });
     },
@@ -64,7 +68,7 @@ export async function askPeerHashes(
 }
 
 async function askOne(
-  { network, clusterId, timeoutMs, standing, failed }: PeerHashPorts,
+  { network, clusterId, timeoutMs, standing, restoreId, failed }: PeerHashPorts,
   id: bigint,
   urls: readonly string[],
   revision: number,
@@ -79,6 +83,7 @@ async function askOne(
           "x-etcd-cluster-id": hexId(clusterId),
           "x-raft-to": hexId(id),
           ...standingHeaders(standing()),
+          ...restoreHeaders(restoreId?.()),
         },
         body: encodeUtf8(revision === 0 ? "{}" : `{"revision":${revision}}`),
         timeoutMs,

@@ -12,6 +12,7 @@ import type { PeerTransport, Promoted, Promotion } from "../member/member-parts.
 import type { PreferencePeers } from "../member/preferred-leader.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { serverVersion } from "../version.js";
+import { Exclusion } from "./exclusion.js";
 import { hexId } from "./identity.js";
 import { reportMisdirected } from "./leader-requests.js";
 import { forwardLeases } from "./lease-forwarding.js";
@@ -22,6 +23,7 @@ import { exchangePreference } from "./preference-exchange.js";
 import { forwardPromotion } from "./promotion-forwarding.js";
 import { RaftTransport } from "./raft-transport.js";
 import type { LeaseLookup } from "./renewal-forwarder.js";
+import { restoreConflict, restoreHeader, restoreHeaders } from "./restore-id.js";
 import { announceRowStreams, receiveSnapshot } from "./snapshot-receiver.js";
 import { SnapshotSender } from "./snapshot-sender.js";
 
@@ -37,10 +39,13 @@ export interface PeerNetworkOptions {
   /** Milliseconds that another member may send nothing, or take nothing, while it is waited for. */
   readonly readTimeoutMs: number;
   readonly writeTimeoutMs: number;
-  readonly endpoints: EndpointPorts;
+  readonly endpoints: Omit<EndpointPorts, "restoreId">;
   readonly metrics: MemberMetrics;
-  /** This member was removed from the cluster: it must stop. */
-  removed(): void;
+  readonly memberDirectory: string;
+  /** With `--join`, the watch over the member's identity judges a peer's report of its removal. */
+  readonly reportRemoval?: (() => void) | undefined;
+  /** The member must stop: it was removed, or for the given reason. */
+  removed(reason?: string): void;
 }
 
 /** Source: etcd server.go, stopWithDelay of a member that applied its own removal. */
@@ -62,6 +67,9 @@ export class PeerNetwork implements PeerTransport {
   readonly #listeners: Listener[] = [];
   #member: Member | undefined;
   #routes: PeerRoutes | undefined;
+  #exclusion: Exclusion | undefined;
+  /** See restore-id.ts. */
+  restoreId: () => string | undefined = () => undefined;
   #requiredEntry: EntryId | undefined;
   #isFutureVoter: ((id: bigint) => boolean) | undefined;
   #ignoring: { test(message: Message): boolean; ignored(message: Message): void } | undefined;
@@ -76,6 +84,7 @@ export class PeerNetwork implements PeerTransport {
       clusterId: options.clusterId,
       peerUrls: () => options.advertisedUrls,
       leaderPriority: options.leaderPriority,
+      restoreId: () => this.restoreId(),
     };
     const { readTimeoutMs, writeTimeoutMs } = options;
     this.#sender = new SnapshotSender({
@@ -99,7 +108,7 @@ export class PeerNetwork implements PeerTransport {
       writeTimeoutMs,
       metrics: options.metrics,
       received: (message) => {
-        if (this.#isFutile(message)) return;
+        if (this.#isFutile(message) || this.#exclusion?.holds(message) === true) return;
         if (this.#ignoring?.test(message) === true) this.#ignoring.ignored(message);
         else this.#member?.receive(message);
       },
@@ -107,6 +116,10 @@ export class PeerNetwork implements PeerTransport {
       disconnected: (id) => this.#member?.peerDisconnected(id),
       reportUnreachable: (id) => this.#member?.reportUnreachable(id),
       removed: (by) => this.#removalReported(by),
+      dialled: (id, refusal) => {
+        const isSettled = refusal === "removed" && this.#removalReported(id);
+        this.#exclusion?.dialled(id, isSettled ? undefined : refusal);
+      },
       isRemoved: (id) => this.#member?.membership.isRemoved(id) ?? false,
       appliedIndex: () => this.#member?.appliedIndex ?? 0,
       sendSnapshot: (message, picker, status) => {
@@ -173,8 +186,13 @@ export class PeerNetwork implements PeerTransport {
     firstPeers: ReadonlyMap<bigint, readonly string[]>,
     listenUrls: readonly string[],
   ): Promise<void> {
+    const { env, endpoints, readTimeoutMs, memberDirectory, reportRemoval, removed } = this.#options;
+    const isConnected = (id: bigint): boolean => this.connectedSince(id) !== undefined;
+    this.#exclusion = new Exclusion({ env, member, memberDirectory, isConnected, stop: removed });
+    // With `--join`, the check of the identity has asked the peers already.
+    await this.#exclusion.start([...firstPeers.keys()].filter((id) => id !== member.memberId && !reportRemoval));
     this.#member = member;
-    this.#routes = new PeerRoutes(member, this.#options.endpoints, this.#options.readTimeoutMs);
+    this.#routes = new PeerRoutes(member, { ...endpoints, restoreId: () => this.restoreId() }, readTimeoutMs);
     this.#watchLeader(member);
     for (const [id, peerUrls] of firstPeers) this.#transport.addPeer(id, peerUrls);
     for (const url of listenUrls) {
@@ -262,6 +280,7 @@ export class PeerNetwork implements PeerTransport {
   }
 
   stop(): void {
+    this.#exclusion?.stop();
     this.#sender.stop();
     this.#transport.stop();
     for (const listener of this.#listeners.splice(0)) {
@@ -281,14 +300,24 @@ export class PeerNetwork implements PeerTransport {
     });
   }
 
-  /** A member responds to the call that removes it before it stops. The peers repeat their reports. */
-  #removalReported(by: bigint): void {
+  /**
+   * A member responds to the call that removes it before it stops. Returns false if the report has yet to be judged, which
+   * `Exclusion` does when the peer repeats it to a stream.
+   */
+  #removalReported(by: bigint): boolean {
+    const { memberId, reportRemoval } = this.#options;
     if (this.#member?.removalReported(by) === true) this.#stopSoon();
-    else this.#options.removed();
+    else if (reportRemoval !== undefined || this.#member?.membership.isRemoved(memberId) === true) this.#removed();
+    else return false;
+    return true;
+  }
+
+  #removed(): void {
+    (this.#options.reportRemoval ?? this.#options.removed)();
   }
 
   #stopSoon(): void {
-    this.#options.env.clock.setTimer(removedDelayMs, () => this.#options.removed());
+    this.#options.env.clock.setTimer(removedDelayMs, () => this.#removed());
   }
 
   #isFutile(message: Message): boolean {
@@ -304,6 +333,15 @@ export class PeerNetwork implements PeerTransport {
       const fields = { error: "it comes from a web page", status: 403, "remote-address": request.remoteAddress };
       this.#options.env.logger.log("warn", "refused a request of a peer", fields);
       return request.respond(403, plainText, "not for web pages\n");
+    }
+    const theirs = request.headers[restoreHeader];
+    if (theirs !== undefined && restoreConflict(this.restoreId(), theirs) !== undefined) {
+      const headers = { ...plainText, ...restoreHeaders(this.restoreId()), connection: "close" };
+      return request.respond(
+        412,
+        { ...headers, "x-etcd-cluster-id": hexId(this.#options.clusterId) },
+        "restore mismatch\n",
+      );
     }
     if (this.#options.env.compression !== undefined && announceRowStreams(request)) return;
     if (this.firstRoutes?.handle(request) === true || this.#transport.handle(request)) return;

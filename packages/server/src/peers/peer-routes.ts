@@ -28,6 +28,7 @@ import {
   preferencePath,
 } from "./preference-exchange.js";
 import { batchPath, decodeBatch, renewBatch, waitingBatchPath } from "./renewal-batch.js";
+import { restoreHeaders } from "./restore-id.js";
 
 /** Source: leasehttp.maxLeaseRequestBytes. */
 const leaseBodyBytesMax = 64 * 1024;
@@ -41,6 +42,8 @@ const protobuf = { "content-type": "application/protobuf" };
 
 /** What the endpoints need besides the member. */
 export interface EndpointPorts {
+  /** See restore-id.ts. */
+  restoreId(): string | undefined;
   /** The body of `/version`. */
   versionBody(member: Member): string;
   /** Promotes a learner on this member, which must lead. */
@@ -72,7 +75,8 @@ export class PeerRoutes {
         return true;
       case "/members":
         this.#get(request, () => {
-          request.respond(200, { ...this.#clusterHeader(), "content-type": "application/json" }, this.#members());
+          const headers = { ...this.#clusterHeader(), ...restoreHeaders(this.#ports.restoreId()) };
+          request.respond(200, { ...headers, "content-type": "application/json" }, this.#members());
         });
         return true;
       case memberViewPath:

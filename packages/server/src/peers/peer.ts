@@ -8,6 +8,7 @@
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { Clock, Logger, Network, ServedBody } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
+import type { PeerRefusal } from "./exclusion.js";
 import { hexId, type LocalIdentity } from "./identity.js";
 import { malformed, misdirected } from "./message-gate.js";
 import { PeerStatus } from "./peer-status.js";
@@ -46,6 +47,8 @@ export interface PeerEnvironment {
   reportUnreachable(id: bigint): void;
   /** A peer says that this member was removed from the cluster. */
   removed(by: bigint): void;
+  /** See `StreamReaderPorts`. */
+  dialled(id: bigint, refusal: PeerRefusal | undefined): void;
 }
 
 export type StreamKind = "append" | "message";
@@ -94,7 +97,7 @@ export class Peer {
       picker,
       status,
       dialTimeoutMs,
-      ...reports,
+      dialled: (refusal: PeerRefusal | undefined) => environment.dialled(id, refusal),
       silenceMsMax: readTimeoutMs,
     };
     const onMessage = (message: Message): void => this.#receive(message);

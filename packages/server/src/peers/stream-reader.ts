@@ -9,8 +9,10 @@ import { DecodeError } from "@etcd-ts/api";
 import { shownUrl } from "@etcd-ts/cli";
 import type { Message } from "@etcd-ts/raft";
 import type { Clock, Logger, Network, PeerStream, Timer } from "../env.js";
+import type { PeerRefusal } from "./exclusion.js";
 import { hexId, type LocalIdentity, parseHexId, requestHeaders } from "./identity.js";
 import type { PeerStatus } from "./peer-status.js";
+import { restoreConflict, restoreHeader } from "./restore-id.js";
 import { setSilenceTimer } from "./silence.js";
 import { type StreamDecoder, StreamFormatError } from "./stream-codec.js";
 import type { UrlPicker } from "./url-picker.js";
@@ -29,8 +31,8 @@ export interface StreamReaderPorts {
   readonly status: PeerStatus;
   readonly dialTimeoutMs: number;
   readonly silenceMsMax: number;
-  /** The peer says that this member was removed from the cluster. */
-  removed(): void;
+  /** An attempt to open the stream has ended. `refusal` is set if the peer does not count this member in. */
+  dialled(refusal: PeerRefusal | undefined): void;
 }
 
 export class StreamReader {
@@ -94,21 +96,24 @@ export class StreamReader {
       if (this.#stopped) return;
       picker.unreachable(url);
       status.deactivate(`dial remote peer`, String(error));
+      this.#ports.dialled(undefined);
       return this.#retry();
     }
     if (this.#stopped) return stream.close();
     const clusterId = parseHexId(stream.headers["x-etcd-cluster-id"]);
     const isForeign = clusterId !== undefined && clusterId !== local.clusterId;
-    if (stream.status === 200 && !isForeign) return this.#read(stream, url);
-    stream.close();
-    if (stream.status === 410 && !isForeign) {
-      this.#ports.removed();
-      // A member with `--join` may go on after this report, and then needs the stream when the right peer is back.
-      return this.#retry();
+    if (stream.status === 200 && !isForeign) {
+      this.#read(stream, url);
+      return this.#ports.dialled(undefined);
     }
+    stream.close();
+    const refusal = isForeign ? undefined : refusalIn(stream, local);
+    this.#ports.dialled(refusal);
+    // The member may go on after this report, and then needs the stream when the right peer is back.
+    if (refusal === "removed") return this.#retry();
     // One of another cluster that lets us in is as bad as one that refuses us.
     const refusedWith = stream.status === 200 ? 412 : stream.status;
-    this.#logRefusal(refusedWith, url);
+    this.#logRefusal(refusedWith, url, refusal);
     picker.unreachable(url);
     status.deactivate("dial remote peer", `unexpected http status ${refusedWith}`);
     this.#retry();
@@ -187,10 +192,12 @@ export class StreamReader {
     this.#retry();
   }
 
-  #logRefusal(status: number, url: string): void {
+  #logRefusal(status: number, url: string, refusal: PeerRefusal | undefined): void {
     if (this.#refusedWith === status) return;
     this.#refusedWith = status;
-    const why = status === 412 ? "it has another cluster id, or its version is incompatible" : "it may not know us yet";
+    const usual =
+      status === 412 ? "it has another cluster id, or its version is incompatible" : "it may not know us yet";
+    const why = refusal === undefined ? usual : "its data do not come from the same restore";
     const { logger, remoteId } = this.#ports;
     logger.log("warn", "a peer refuses our stream", { "peer-id": hexId(remoteId), url: shownUrl(url), status, why });
   }
@@ -199,4 +206,10 @@ export class StreamReader {
     if (this.#stopped) return;
     this.#timer = this.#ports.clock.setTimer(dialRetryMs, () => this.start());
   }
+}
+
+function refusalIn({ status, headers }: PeerStream, local: LocalIdentity): PeerRefusal | undefined {
+  if (status === 410) return "removed";
+  const conflict = restoreConflict(local.restoreId?.(), headers[restoreHeader]);
+  return conflict && `${conflict} restore`;
 }

@@ -109,7 +109,11 @@ export async function settleAuth(
  * Compacts the history, which has holes, and bumps the revision as a restore does, so that watchers and caches start over.
  * Returns the new revision.
  */
-export async function bump({ keys }: Survey, { backend, mvcc, machine, alarms }: Rebuilt, by: number): Promise<number> {
+export async function bump(
+  { keys }: Survey,
+  { backend, mvcc, machine, alarms }: Rebuilt,
+  next: (last: number) => number,
+): Promise<number> {
   for (const { memberId, alarm } of alarms.get(AlarmType.CORRUPT)) alarms.deactivate(memberId, alarm);
   // A database without an applied index counts as incomplete.
   machine.sealEntry(machine.applied.index + 1, Math.max(1, machine.applied.term));
@@ -117,7 +121,7 @@ export async function bump({ keys }: Survey, { backend, mvcc, machine, alarms }:
   await finishCompactions({ machine, backend });
   const last = lastRevisionKey(keys);
   backend.deleteRecord(readMain(last), readSub(last), true);
-  const revision = mvcc.currentRevision() + by;
+  const revision = next(mvcc.currentRevision());
   backend.putRecord(revision, 0, false, emptyBytes);
   backend.put("meta", bytesFromLatin1("scheduledCompactRev"), encodeRevisionKey(revision, 0));
   backend.sealEntry(machine.applied.index, machine.applied.term);

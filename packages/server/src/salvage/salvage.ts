@@ -7,6 +7,7 @@ import { lockForReading } from "../bootstrap/reading-lock.js";
 import { refuseNewerData } from "../bootstrap/restore-state.js";
 import type { MemberConfig } from "../config/member-config.js";
 import { DiskError, type DiskLock } from "../env.js";
+import { revisionAbove } from "../storage/revision-jump.js";
 import { DatabaseImage } from "../storage/snapshot/database-image.js";
 import { saveImage } from "../storage/snapshot/save-image.js";
 import { type Base, chooseBase } from "./base.js";
@@ -24,7 +25,8 @@ export interface SalvageOptions {
   readonly file: string;
   /** Exists and is empty. It gets a database of the live keys. */
   readonly scratchDirectory: string;
-  readonly bumpRevision: number;
+  /** Without it, the revision jumps by the clock. */
+  readonly bumpRevision: number | undefined;
   /** Used only if authentication is on and the user root is lost. */
   readonly rootPassword: Uint8Array | undefined;
   onFinding(finding: SalvageFinding): void;
@@ -96,7 +98,9 @@ async function writeSnapshot(
     settleKeys(surveyed, rebuilt, report);
     const isAuthEnabled = await settleAuth(env, surveyed, rebuilt, { mayHaveAuth, rootPassword }, report);
     const keys = mvcc.keyCount;
-    const revision = await bump(surveyed, rebuilt, bumpRevision);
+    const revision = await bump(surveyed, rebuilt, (last) =>
+      bumpRevision === undefined ? revisionAbove(last, [env.clock.wallTime()]) : last + bumpRevision,
+    );
     const pinned = await backend.pinDurable(machine.applied.index);
     const image = await DatabaseImage.open(env.clock, pinned, new AbortController().signal);
     await saveImage(env, image, file, { hasChecksum: true }).finally(() => image.close());

@@ -35,7 +35,7 @@ const forms: Readonly<Record<Table, Form>> = {
   auth: byName({ authEnabled: (value) => value.length === 1 && (value[0] as number) <= 1, authRevision: isNumber }),
   authRoles: (key, value) => compareBytes(decodeRole(value).name, key) === 0,
   authUsers: (key, value) => compareBytes(decodeUser(value).name, key) === 0,
-  cluster: byName({ clusterVersion: isVersion, downgrade: isJson }),
+  cluster: byName({ clusterVersion: isVersion, downgrade: isJson, recovery: isJson, restore: isJson }),
   lease: (key, value) => compareBytes(leaseRowKey(decodeLeaseRow(value).id), key) === 0,
   meta: byName({
     confState: isJson,

@@ -111,10 +111,6 @@ export class BackupChecker {
       site.report(`a founder has restored revision ${revision} instead of ${this.chosenRevision}`);
     else if (this.chosenRevision === undefined && revision < shipped)
       site.report(`a founder has restored revision ${revision}, although ${shipped} was backed up`);
-    if (site.timelines.some(({ shippedRevision }) => shippedRevision >= member.mvcc.currentRevision()))
-      site.report(
-        `the restored cluster begins at revision ${member.mvcc.currentRevision()}, which the store has already`,
-      );
     return moment;
   }
 

@@ -283,6 +283,8 @@ export class Operator {
   async #force(survivor: Node): Promise<void> {
     const site = this.#site;
     const others = site.present.filter((node) => node !== survivor);
+    await site.until(deadlines.wholeMs, () => site.processOf(survivor)?.entered !== undefined);
+    site.forcedMember = site.processOf(survivor)?.entered;
     site.switchAllOff();
     await site.sleep(100);
     site.expected = "forced start";

@@ -19,27 +19,30 @@ export async function recoverQuorum(site: Site, words: readonly string[]): Promi
   if (promoted !== undefined) await removePromoted(site, promoted);
 }
 
-/** The source must have all entries of the log that it has closed, and a revision that no cluster has had. */
+/** The source must have all entries of the log that it has closed. Only committed ones may keep their revisions. */
 export function recoveryStart(
   site: Site,
   source: Node,
   { closed, opened }: { readonly closed: EnteredMember; readonly opened: EnteredMember },
 ): Omit<TimelineStart, "clusterId"> {
   const timeline = site.timeline as Timeline;
-  const [{ appliedIndex, membership }, lastIndex] = [closed.member, closed.log.lastIndex()];
-  const entries = appliedIndex < lastIndex ? closed.log.entries(appliedIndex + 1, lastIndex + 1, noLimit) : [];
-  if (typeof entries === "string") throw new Error(`the entries after ${appliedIndex} are ${entries}`);
-  const revision = opened.member.mvcc.currentRevision();
-  if (site.timelines.some(({ model }) => model.revision >= revision))
-    site.report(`the recovered cluster begins at revision ${revision}, which was used before`);
+  const { log } = closed;
+  const { membership } = opened.member;
+  const { keptRevision, revision = 0 } = membership.lastRecovery ?? {};
+  const lastCommitted = Math.min(log.lastIndex(), timeline.raft.commitIndex);
+  let index = log.firstIndex() - 1;
+  while (index <= lastCommitted && timeline.model.revisionAt(index + timeline.indexOffset) !== keptRevision) index++;
+  if (index > lastCommitted) site.report(`${source.name} has kept revision ${keptRevision}, which was not committed`);
+  const entries = index < log.lastIndex() ? log.entries(index + 1, log.lastIndex() + 1, noLimit) : [];
+  if (typeof entries === "string") throw new Error(`the entries after ${index} are ${entries}`);
   if (source.isReplica) site.replicas.allowPromotion(source);
   return {
     firstEntries: opened.log.lastIndex(),
-    from: { timeline, index: appliedIndex + timeline.indexOffset },
-    bumpedTo: revision,
-    recovery: {
+    from: { timeline, index: index + timeline.indexOffset },
+    jump: {
+      revision,
       applied: entries.map(({ type, data }) => (type === EntryType.normal ? data : undefined)),
-      removed: membership.members().flatMap(({ id }) => (opened.member.membership.isRemoved(id) ? id : [])),
+      removed: membership.removedIds(),
     },
   };
 }

@@ -7,7 +7,6 @@ import { beginHistory } from "./backup-operator.js";
 import type { Site } from "./site.js";
 
 const file = "/replica.db";
-const bumpRevision = 1_000_000_000;
 
 /** Founds a new cluster from a snapshot of the replica. That cluster must have all that the replica had applied. */
 export async function recoverFromReplica(site: Site, { member }: Node): Promise<void> {
@@ -22,7 +21,7 @@ export async function recoverFromReplica(site: Site, { member }: Node): Promise<
     const { env, process } = site.tool(node);
     node.machine.disk.put(file, snapshot);
     await restoreSnapshot(env, {
-      ...{ file, skipHashCheck: true, bumpRevision, markCompacted: true },
+      ...{ file, skipHashCheck: true, bumpRevision: "start" },
       ...{ name: node.name, advertisedPeerUrls: [node.peerUrl], dataDir: `/${node.name}`, walDir: undefined },
       initialCluster: founders.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(","),
       initialClusterToken: `restored-${timelines.length}`,

@@ -3,7 +3,6 @@
  * they have formed so far. It judges how processes start and end, and knows what is wrong at any moment.
  */
 
-import { EntryType, noLimit } from "@etcd-ts/raft";
 import { BootstrapError, type EnteredMember, isDamage, type Member, MemberMetrics } from "@etcd-ts/server/internal";
 import { AutoOperator } from "../auto-operator.js";
 import { Cluster, isDiskError, type LaunchParts, type Node, type Running } from "../cluster.js";
@@ -12,6 +11,7 @@ import { founderCount, founderNames } from "../join-setup.js";
 import type { Feature, SimOptions } from "../options.js";
 import { SimRandom } from "../random.js";
 import { Replicas } from "../replicas.js";
+import { RevisionAuditor } from "../revision-auditor.js";
 import type { ClientNetwork } from "../sdk/transport.js";
 import { World } from "../world.js";
 import { BackupChecker } from "./backup-checker.js";
@@ -55,6 +55,8 @@ export class Site {
   expected: "founding" | "recovery" | "forced start" | undefined = "founding";
   /** The state of the snapshot from which the operator has made the founders' data directories. */
   restoredSnapshot: Moment | undefined;
+  /** The member that the operator has stopped for a forced start. */
+  forcedMember: EnteredMember | undefined;
   /** While set, an outsider may serve clients: it cannot know better. */
   toleratesOutsider = false;
   /** While set, members may refuse to start, or stop because of damage. */
@@ -67,6 +69,7 @@ export class Site {
   violation: string | undefined;
   readonly #ports: SitePorts;
   readonly #random: SimRandom;
+  readonly #revisions = new RevisionAuditor((reason) => this.report(reason));
   readonly #processes = new Map<Node, MemberProcess>();
   /** The revision that each machine has logged as restored. */
   readonly #restored = new Map<Node, number>();
@@ -315,6 +318,8 @@ export class Site {
     this.refusals.delete(node);
     const start = this.#timelineStart(process, entered);
     if (start !== undefined) {
+      this.#revisions.used(this.timeline?.model.revision ?? 0);
+      if (start.jump !== undefined) this.#revisions.goesOn(`its ${this.expected}`, entered.member);
       this.expected = undefined;
       this.timelines.push(new Timeline({ ...start, clusterId }, this.world, (reason) => this.report(reason)));
       for (const other of this.processes) if (this.#isBehindRecovery(other.member)) other.dismissClients();
@@ -329,11 +334,12 @@ export class Site {
 
   /** Undefined unless the expected cluster begins with this member. */
   #timelineStart(process: MemberProcess, entered: EnteredMember): Omit<TimelineStart, "clusterId"> | undefined {
-    const { node, entered: closed } = process;
+    const { node } = process;
     if (this.expected === "founding") return this.#founding(node, entered);
-    if (this.expected === "forced start" && "force-new-cluster" in node.flags) return this.#forcedStart(entered);
+    const isForced = this.expected === "forced start" && "force-new-cluster" in node.flags;
     // Only the source of a recovery opens its data twice in one process.
-    if (this.expected !== "recovery" || closed === undefined) return undefined;
+    const closed = isForced ? this.forcedMember : this.expected === "recovery" ? process.entered : undefined;
+    if (closed === undefined) return undefined;
     const start = recoveryStart(this, node, { closed, opened: entered });
     // A replica that is the source stays a voter, and the operator's checks of each step do not count replicas.
     this.autoOperator?.forced(node.isReplica ? Number.POSITIVE_INFINITY : start.firstEntries);
@@ -344,21 +350,12 @@ export class Site {
     return member !== undefined && member.appliedIndex < (this.timeline?.recoveryIndex ?? 0);
   }
 
-  #founding(node: Node, { member }: EnteredMember): Omit<TimelineStart, "clusterId"> {
-    const firstEntries = founderCount(this.options);
+  #founding(node: Node, { member, log }: EnteredMember): Omit<TimelineStart, "clusterId"> {
     const revision = this.#restored.get(node);
     const from = revision === undefined ? this.restoredSnapshot : this.backups.checkRestored(member, revision);
-    return from === undefined ? { firstEntries } : { firstEntries, from, bumpedTo: member.mvcc.currentRevision() };
-  }
-
-  /** The log ends with the removals that the flag has added. */
-  #forcedStart({ log }: EnteredMember): Omit<TimelineStart, "clusterId"> {
-    const timeline = this.timeline as Timeline;
-    const entries = log.entries(log.firstIndex(), log.lastIndex() + 1, noLimit);
-    const last = typeof entries === "string" ? undefined : entries.findLast(({ type }) => type === EntryType.normal);
-    this.autoOperator?.forced(log.lastIndex());
-    const index = (last?.index ?? log.firstIndex() - 1) + timeline.indexOffset;
-    return { firstEntries: log.lastIndex(), from: { timeline, index } };
+    if (from === undefined) return { firstEntries: founderCount(this.options) };
+    const jump = { revision: member.mvcc.currentRevision(), removed: [], applied: [] };
+    return { firstEntries: log.lastIndex(), from, jump };
   }
 
   #observeOutsider(process: MemberProcess): void {

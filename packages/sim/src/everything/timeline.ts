@@ -22,10 +22,13 @@ export interface Moment {
 export interface TimelineStart {
   /** Undefined for a cluster that begins empty. */
   readonly from?: Moment;
-  /** The revision to which a restore or a recovery has raised it. */
-  readonly bumpedTo?: number;
-  /** The data of the entries that the source of a recovery has applied after `from`, and the members that it has removed. */
-  readonly recovery?: { readonly applied: readonly (Uint8Array | undefined)[]; readonly removed: readonly bigint[] };
+  /** It is set for a restore, a recovery and a forced start. */
+  readonly jump?: {
+    readonly revision: number;
+    readonly removed: readonly bigint[];
+    /** The data of the entries that are applied above the new revision. */
+    readonly applied: readonly (Uint8Array | undefined)[];
+  };
   /** Entries of the log that are there at the start. */
   readonly firstEntries: number;
   readonly clusterId: bigint;
@@ -40,7 +43,7 @@ export class Timeline {
   readonly clusterId: bigint;
   /** The model's index of an entry, less its index in the log. */
   readonly indexOffset: number;
-  /** The index at which a recovery has begun it, or 0. A survivor that has applied less still has the earlier timeline's data. */
+  /** The index at which a jump has begun it, or 0. A survivor that has applied less still has the earlier timeline's data. */
   readonly recoveryIndex: number;
   /** What changes without a revision, by the model's index. */
   readonly #unversioned: Unversioned[];
@@ -48,31 +51,30 @@ export class Timeline {
   shippedRevision = 0;
 
   constructor(start: TimelineStart, world: World, violation: (reason: string) => void) {
-    const { from, bumpedTo, firstEntries, recovery } = start;
+    const { from, firstEntries, jump } = start;
     this.clusterId = start.clusterId;
     this.auditor = new Auditor({ clockRateMax, violation });
     const { model } = this;
     this.#unversioned =
       from === undefined ? [unversionedOf(model)] : from.timeline.#unversioned.slice(0, from.index + 1);
     if (from !== undefined) model.replay(from.timeline.model, from.index);
-    for (const data of recovery?.applied ?? []) {
+    if (jump !== undefined) {
+      model.bump(jump.revision, jump.removed);
+      this.#noteUnversioned();
+    }
+    for (const data of jump?.applied ?? []) {
       model.apply(data);
       this.#noteUnversioned();
     }
-    if (bumpedTo !== undefined) model.bump(bumpedTo, recovery?.removed);
-    this.recoveryIndex = recovery === undefined ? 0 : firstEntries;
+    this.recoveryIndex = jump === undefined ? 0 : firstEntries;
     this.indexOffset = model.index - this.recoveryIndex;
     this.raft = new RaftAuditor(firstEntries, {
       committed: ({ index, term, data, type }) =>
         this.observe({ kind: "commit", index, term, data: type === 0 ? data : undefined, at: world.now }),
-      // A forced start applies the old cluster's last entries.
       revisionAt: (index) => (index < firstEntries ? undefined : model.revisionAt(index + this.indexOffset)),
       violation,
     });
-    if (recovery !== undefined) {
-      this.#noteUnversioned();
-      this.raft.beginRecovered();
-    } else if (from !== undefined) this.raft.beginRestored();
+    if (jump !== undefined) this.raft.beginRecovered();
   }
 
   get model(): StateModel {

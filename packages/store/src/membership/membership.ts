@@ -34,6 +34,18 @@ export type MembershipEffect =
   | { readonly kind: "memberUpdated"; readonly member: Member }
   | { readonly kind: "memberRemoved"; readonly id: bigint };
 
+/** Where the members of a restored cluster have agreed to go on. */
+export interface RestoreRecord {
+  /** A digest of the restored data. */
+  readonly state: string;
+  /** When they agreed, as a Unix time. */
+  readonly timeMs: number;
+  readonly index: number;
+  readonly term: number;
+  /** It is 0 if the operator has chosen the revision. */
+  readonly revision: number;
+}
+
 export interface MembershipOptions {
   /** `--max-learners`; default 1. */
   readonly learnersMax?: number;
@@ -42,6 +54,7 @@ export interface MembershipOptions {
 const clusterVersionKey = encodeUtf8("clusterVersion");
 const downgradeKey = encodeUtf8("downgrade");
 const recoveryKey = encodeUtf8("recovery");
+const restoreKey = encodeUtf8("restore");
 const noDowngrade: Downgrade = { enabled: false, targetVersion: "" };
 
 export class Membership {
@@ -52,6 +65,7 @@ export class Membership {
   #clusterVersion: string | undefined;
   #downgrade: Downgrade = noDowngrade;
   #lastRecovery: RecoveryRecord | undefined;
+  #lastRestore: RestoreRecord | undefined;
 
   constructor(backend: Backend, options?: MembershipOptions) {
     this.#backend = backend;
@@ -78,6 +92,8 @@ export class Membership {
     this.#downgrade = downgrade === undefined ? noDowngrade : parseDowngrade(rowText(downgrade));
     const recovery = backend.get("cluster", recoveryKey);
     this.#lastRecovery = recovery === undefined ? undefined : (JSON.parse(rowText(recovery)) as RecoveryRecord);
+    const restore = backend.get("cluster", restoreKey);
+    this.#lastRestore = restore === undefined ? undefined : (JSON.parse(rowText(restore)) as RestoreRecord);
   }
 
   /** All members, ascending by id. */
@@ -158,7 +174,12 @@ export class Membership {
   }
 
   /** Makes `members` the whole table, and records the recovery of a lost quorum that does so. */
-  recover(members: readonly Member[], facts: Omit<RecoveryRecord, "demoted" | "removed">): void {
+  recover(members: readonly Member[], facts: Omit<RecoveryRecord, "demoted" | "removed">, lastTerm: number): void {
+    // Another tool's restore has kept this record, and the new term would make it look like this cluster's.
+    if (this.#lastRestore !== undefined && this.#lastRestore.term > lastTerm) {
+      this.#lastRestore = undefined;
+      this.#backend.delete("cluster", restoreKey);
+    }
     // A voter that an earlier recovery has demoted still counts as one.
     const voterIds = [...this.voters().map(({ id }) => id), ...this.demotedIds()];
     const removed = this.members().filter(({ id }) => !members.some((kept) => kept.id === id));
@@ -175,6 +196,19 @@ export class Membership {
       })),
     };
     this.#backend.put("cluster", recoveryKey, encodeUtf8(JSON.stringify(this.#lastRecovery)));
+  }
+
+  /** Records the restore that this cluster begins with. A recovery of the snapshot's cluster says nothing about it. */
+  noteRestore(record: RestoreRecord): void {
+    this.#lastRestore = record;
+    this.#lastRecovery = undefined;
+    this.#backend.delete("cluster", recoveryKey);
+    const { state, timeMs, index, term, revision } = record;
+    this.#backend.put("cluster", restoreKey, encodeUtf8(JSON.stringify({ state, timeMs, index, term, revision })));
+  }
+
+  get lastRestore(): RestoreRecord | undefined {
+    return this.#lastRestore;
   }
 
   get lastRecovery(): RecoveryRecord | undefined {

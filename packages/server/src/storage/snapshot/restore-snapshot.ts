@@ -9,10 +9,10 @@
 import { bytesFromLatin1, emptyBytes, encodeUtf8, messageBytes } from "@etcd-ts/api";
 import { encodeConfChange, sizeConfChange } from "@etcd-ts/api/raftpb";
 import {
-  bumpForRestore,
   eachRow,
   type FoundRestorePoint,
   findRestorePoint,
+  highestRevisionIn,
   Repository,
   type RepositoryOptions,
 } from "@etcd-ts/backup";
@@ -36,6 +36,8 @@ import { nextDatabase, switchDatabase } from "../backend/directory.js";
 import { writeOwner } from "../backend/owner.js";
 import { restoredSource, unconfirmedRecord, writeDataRecord } from "../data-record.js";
 import { foundingTerm } from "../founding-term.js";
+import { type PendingRestore, writePendingRestore } from "../pending-restore.js";
+import { revisionAbove } from "../revision-jump.js";
 import { newLogMetadata } from "../wal/metadata.js";
 import { Wal } from "../wal/wal.js";
 import { importImage, importRows } from "./import-image.js";
@@ -61,12 +63,13 @@ export interface RestoreOptions {
   /** Undefined = below the data directory. */
   readonly walDir: string | undefined;
   readonly skipHashCheck: boolean;
-  /** How far revisions jump ahead, so that none the old cluster gave out is given out again; 0 = not at all. */
-  readonly bumpRevision: number;
-  /** In place of `bumpRevision`, for backups: far enough to be above every revision that they have. */
-  readonly bumpsAboveBackups?: boolean | undefined;
-  /** Whether everything before the jump is compacted, so that watchers notice. */
-  readonly markCompacted: boolean;
+  /**
+   * A number is added to the revision, and the history is compacted unless it is 0. `"start"` leaves a jump by the clock to
+   * the members' first start. `"now"` makes it at once, for Go etcd, which only a single member can do.
+   */
+  readonly bumpRevision: number | "now" | "start";
+  /** For `point`: what stands for the restored state, and the highest revision in the store. */
+  readonly founding?: { readonly fingerprint: string; readonly highestRevision: number } | undefined;
 }
 
 const digestBytes = 32;
@@ -78,8 +81,8 @@ const confChangeAddNode = 0;
 export interface Restored {
   /** The last revision of the source, before any bump. */
   readonly revision: number;
-  /** What was added to it. */
-  readonly bumpRevision?: number;
+  /** What was added to it. It is 0 if the members jump at their first start. */
+  readonly bumpRevision: number;
   /** Undefined when the source is a snapshot. */
   readonly backup: FoundRestorePoint | undefined;
 }
@@ -99,8 +102,7 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
       `wal-dir ${JSON.stringify(options.walDir)} exists and has a write-ahead log, which a restore never overwrites; stop its member, move the files in it elsewhere, and restore again`,
     );
   }
-  const source = await openSource(env, options, cluster);
-  const { bumpRevision = options.bumpRevision } = source;
+  const source = await openSource(env, options);
   try {
     const member = `${dataDir}/member`;
     await disk.makeDirectory(member);
@@ -109,13 +111,14 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
     let hasCreatedLog = false;
     try {
       const metadata = newLogMetadata(env.random, { nodeId: cluster.self.id, clusterId: cluster.clusterId });
-      const revision = await fillDatabase(
+      const { revision, bumpRevision, pending } = await fillDatabase(
         env,
         directory,
         source,
         { ...cluster, metadata },
-        { ...options, bumpRevision },
+        options,
       );
+      await writePendingRestore(disk, member, pending);
       await writeDataRecord(disk, directory, { ...unconfirmedRecord, sharesVoteWith: [restoredSource] });
       const wal = await Wal.create(env, options.walDir ?? `${member}/wal`, metadata);
       hasCreatedLog = true;
@@ -140,12 +143,13 @@ type RestoredCluster = NewCluster & { readonly metadata: Uint8Array };
 /** What is restored. */
 interface Source {
   readonly backup?: FoundRestorePoint;
-  readonly bumpRevision?: number;
+  /** The highest revision in the backups. */
+  readonly highestRevision?: number | undefined;
   fill(database: Database): Promise<unknown>;
   close(): Promise<void>;
 }
 
-async function openSource(env: RestoreEnv, options: RestoreOptions, cluster: NewCluster): Promise<Source> {
+async function openSource(env: RestoreEnv, options: RestoreOptions): Promise<Source> {
   const { file: path, revision, history, time, skipHashCheck } = options;
   const { clock, digest, disk } = env;
   const sourceOf = (point: FoundRestorePoint, close: () => Promise<void>): Source => ({
@@ -153,7 +157,7 @@ async function openSource(env: RestoreEnv, options: RestoreOptions, cluster: New
     fill: (database) => importRows({ digest, database }, (add) => eachRow(point, add)),
     close,
   });
-  if (options.point !== undefined) return sourceOf(options.point, async () => {});
+  if (options.point !== undefined) return { ...sourceOf(options.point, async () => {}), ...options.founding };
   const isDirectory = path.includes("://") || (await disk.exists(`${path}/.`));
   if (!isDirectory && (revision ?? history ?? time) !== undefined) {
     throw new BootstrapError(`${path} is a file; --revision, --time and --history need a directory of backups`);
@@ -162,10 +166,10 @@ async function openSource(env: RestoreEnv, options: RestoreOptions, cluster: New
     const backups = await Repository.open(path, options.repository);
     try {
       const point = await findRestorePoint(backups, revision, { history, time });
-      const source = sourceOf(point, () => backups.close());
-      if (options.bumpsAboveBackups !== true) return source;
-      const founders = { clusterId: cluster.clusterId, memberCount: cluster.members.length };
-      return { ...source, bumpRevision: await bumpForRestore(backups, point, founders) };
+      return {
+        ...sourceOf(point, () => backups.close()),
+        highestRevision: highestRevisionIn(await backups.histories()),
+      };
     } catch (error) {
       await backups.close();
       throw error;
@@ -181,25 +185,50 @@ async function openSource(env: RestoreEnv, options: RestoreOptions, cluster: New
   }
 }
 
-/** Returns the source's last revision. */
 async function fillDatabase(
   env: RestoreEnv,
   directory: string,
   source: Source,
   cluster: RestoredCluster,
   options: RestoreOptions,
-): Promise<number> {
+): Promise<Omit<Restored, "backup"> & { readonly pending: PendingRestore }> {
   const database = await env.openDatabase(directory);
   try {
     await source.fill(database);
     await writeOwner(database, cluster.metadata);
     database.refresh();
     const revision = latestRevision(database);
-    await rewrite(database, cluster, { ...options, revision });
-    return revision;
+    const highest = Math.max(revision, source.highestRevision ?? 0);
+    const bumpRevision = bumpOf(options, cluster, revisionAbove(highest, [env.clock.wallTime()]) - revision);
+    const pending = {
+      ...{ clusterId: String(cluster.clusterId), memberId: String(cluster.self.id), promised: 0 },
+      voters: cluster.members.map(({ id, name, peerUrls }) => ({ id: String(id), name, peerUrls })),
+      state: options.founding?.fingerprint ?? stateOf(env, database, options.bumpRevision),
+      ...{ revision: revision + bumpRevision, highestRevision: highest, isExact: options.bumpRevision !== "start" },
+    };
+    await rewrite(database, cluster, bumpRevision > 0 ? revision + bumpRevision : undefined);
+    return { revision, bumpRevision, pending };
   } finally {
     await database.close();
   }
+}
+
+/** `byClock` is the bump that the clock gives now. Throws `BootstrapError`. */
+function bumpOf({ bumpRevision }: RestoreOptions, { members }: NewCluster, byClock: number): number {
+  if (bumpRevision !== "now") return bumpRevision === "start" ? 0 : bumpRevision;
+  if (members.length === 1) return byClock;
+  throw new BootstrapError(
+    "members of Go etcd cannot agree on a new revision, so --for-go needs the same --bump-revision for each of them: " +
+      `add --bump-revision=${byClock} --mark-compacted, which leads above every revision that can have been used until now`,
+  );
+}
+
+/** It is the same for all files that hold the same rows, such as the snapshots that each member of an idle cluster has saved. */
+function stateOf({ digest }: RestoreEnv, database: Database, bump: RestoreOptions["bumpRevision"]): string {
+  const tables = stateTables.map((table) => database.digest?.(table, emptyBytes, undefined));
+  const compacted = database.get(metaTable, bytesFromLatin1("scheduledCompactRev"));
+  const sum = digest.sha256(encodeUtf8(JSON.stringify([tables, compacted && readMain(compacted), bump])));
+  return [...sum.subarray(0, 16)].map((byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
 /** Size of the image without the checksum behind it, which is checked unless that is to be skipped. */
@@ -222,11 +251,7 @@ async function checkedSize(env: RestoreEnv, file: DiskFile, skipHashCheck: boole
 }
 
 /** Puts the new cluster's members, and where its log will stand, into the database. */
-async function rewrite(
-  database: Database,
-  { members }: NewCluster,
-  options: RestoreOptions & { readonly revision: number },
-): Promise<void> {
+async function rewrite(database: Database, { members }: NewCluster, bumpedTo: number | undefined): Promise<void> {
   const batch = new BatchWriter();
   const put = (table: number, key: string, value: Uint8Array): void =>
     void batch.add(table, bytesFromLatin1(key), value);
@@ -238,8 +263,8 @@ async function rewrite(
     });
   }
   for (const member of members) put(membersTable, memberIdText(member.id), encodeUtf8(stringifyMember(member)));
-  if (options.markCompacted && options.bumpRevision > 0) {
-    const revision = encodeRevisionKey(options.revision + options.bumpRevision, 0);
+  if (bumpedTo !== undefined) {
+    const revision = encodeRevisionKey(bumpedTo, 0);
     batch.add(keyTable, revision, emptyBytes);
     put(metaTable, "scheduledCompactRev", revision);
   }
@@ -282,6 +307,10 @@ const membersTable = tableNames.indexOf("members");
 const removedTable = tableNames.indexOf("members_removed");
 const keyTable = tableNames.indexOf("key");
 const metaTable = tableNames.indexOf("meta");
+/** The others are rewritten, or differ from member to member. */
+const stateTables = (["alarm", "auth", "authRoles", "authUsers", "cluster", "key", "lease", "overflow"] as const).map(
+  (name) => tableNames.indexOf(name),
+);
 
 function uint64(value: number): Uint8Array {
   const bytes = new Uint8Array(8);

@@ -1,0 +1,29 @@
+/** The peer port with the route of a starting member in front of all others. It listens early only if that route is needed. */
+
+import { SharedPeerPort } from "../auto-membership/shared-peer-port.js";
+import { StartingRoute, startingPath } from "../bootstrap/starting-route.js";
+import { stillStarting } from "../cluster-report/survey.js";
+import type { Env } from "../env.js";
+
+export interface StartingPort {
+  readonly port: SharedPeerPort;
+  readonly route: StartingRoute;
+}
+
+export function startingPort(env: Env, listenUrls: readonly string[], onWaiting: () => void): StartingPort {
+  let text = stillStarting;
+  const route = new StartingRoute(env.clock, {
+    listen: async () => {
+      for (const url of listenUrls) await port.listen(url);
+    },
+    waitsFor: (what) => {
+      text = `${stillStarting}, and waits for ${what}`;
+      onWaiting();
+    },
+  });
+  const port = new SharedPeerPort(env.network, {
+    ownRoute: { path: startingPath, serve: (request) => route.handle(request) },
+    refuse: () => ({ text }),
+  });
+  return { port, route };
+}
