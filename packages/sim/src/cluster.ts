@@ -26,7 +26,7 @@ import { Incarnation } from "./incarnation.js";
 import { founderNames, hostOf, joinFlags, mountJoinFiles } from "./join-setup.js";
 import type { SimOptions } from "./options.js";
 import type { SimRandom } from "./random.js";
-import { restoreMember } from "./restore.js";
+import { restoreRole } from "./restore.js";
 import { DiskContent, type DiskFaults, quietDisk } from "./sim-disk.js";
 import { createSimEnv, type Machine } from "./sim-env.js";
 import { SimNetworkFabric } from "./sim-network.js";
@@ -240,6 +240,14 @@ export class Cluster {
     });
   }
 
+  /** A process beside the stopped member, with its settings and its disk. */
+  toolOn(node: Node): { readonly env: Env; readonly config: MemberConfig; end(): void } {
+    const incarnation = new Incarnation(this.world, {
+      crashed: (error) => this.#events.violation(String(error.stack)),
+    });
+    return { env: this.#envOf(node, incarnation), config: this.#configOf(node), end: () => incarnation.kill() };
+  }
+
   /** An empty machine, which is not started. */
   addNode(name: string, joins = false, initialCluster = ""): Node {
     return this.#addMachine(name, hostOf(this.#options, name), joins, initialCluster);
@@ -266,7 +274,7 @@ export class Cluster {
     const env = this.#envOf(node, incarnation);
     const failed = (error: Error): void => this.#memberFailed(node, running, error);
     if (this.#options.restored === true && !node.joins && !node.isRestored) {
-      await restoreMember(env, config);
+      await restoreRole(env, config);
       node.isRestored = true;
     }
     const rejoins = config.join !== undefined;
@@ -277,7 +285,8 @@ export class Cluster {
       metrics: this.#events.metrics(),
       limits: this.#limits(node),
       failed,
-      removed: () => {
+      removed: (reason) => {
+        if (reason !== undefined && !rejoins) this.#events.log(node, "warn", "server error", { reason });
         if (!rejoins) node.removed = true;
         failed(new RemovedError("removed"));
       },

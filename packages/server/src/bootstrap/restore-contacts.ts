@@ -2,6 +2,7 @@
 
 import { encodeUtf8 } from "@etcd-ts/api";
 import type { Env } from "../env.js";
+import { standingHeaders } from "../peers/data-standing.js";
 import { hexId } from "../peers/identity.js";
 import { parseRestoreId } from "../peers/restore-id.js";
 import type { PendingRestore, RestoredVoter } from "../storage/pending-restore.js";
@@ -70,11 +71,13 @@ async function hasRevision(
   { peerUrls }: RestoredVoter,
   { clusterId, members }: ExistingCluster,
 ): Promise<boolean | undefined> {
+  // A restored member gives its hash only to one that knows that restored copies share a vote.
+  const standing = standingHeaders({ state: "unconfirmed", sharesVoteWith: [], keepsOtherVersion: false });
   const request = {
     method: "GET",
     timeoutMs: startingTimeoutMs,
     responseBytesMax: hashBytesMax,
-    headers: { "content-type": "application/json", "x-etcd-cluster-id": hexId(clusterId) },
+    headers: { "content-type": "application/json", "x-etcd-cluster-id": hexId(clusterId), ...standing },
     body: encodeUtf8(`{"revision":${own.revision}}`),
   } as const;
   const asked = peerUrls.map((url) => network.post({ ...request, url: `${url}/members/hashkv` }));

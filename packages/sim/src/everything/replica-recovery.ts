@@ -1,8 +1,9 @@
 /** The way for Go etcd and earlier releases to recover a lost quorum, if a replica has the most writes. */
 
-import { DatabaseImage, type Member, restoreSnapshot } from "@etcd-ts/server/internal";
+import { restoreSnapshot } from "@etcd-ts/server/internal";
 import type { Node } from "../cluster.js";
 import { founderCount } from "../join-setup.js";
+import { snapshotOf } from "../restore.js";
 import { beginHistory } from "./backup-operator.js";
 import type { Site } from "./site.js";
 
@@ -30,13 +31,4 @@ export async function recoverFromReplica(site: Site, { member }: Node): Promise<
   }
   for (const node of nodes) cluster.boot(node);
   if (site.has("backup")) await beginHistory(site);
-}
-
-/** Reads the database directly, because no password can be checked without a quorum. */
-async function snapshotOf({ backend, clock, appliedIndex }: Member): Promise<Uint8Array> {
-  const image = await DatabaseImage.open(clock, await backend.pinDurable(appliedIndex), new AbortController().signal);
-  const pieces: Uint8Array[] = [];
-  for await (const piece of image.pieces()) pieces.push(piece);
-  image.close();
-  return Buffer.concat(pieces);
 }

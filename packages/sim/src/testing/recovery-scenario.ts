@@ -155,7 +155,7 @@ export class RecoveryScenario extends Scenario {
     for (const node of members) {
       await this.until(`${node.name} catches up`, 30_000, () => node.member?.mvcc.currentRevision() === revision);
       const { mvcc } = node.member as Member;
-      assert(mvcc.compactRevision() >= revision - 1, `${node.name} has compacted all revisions before the recovery`);
+      assert(mvcc.compactRevision() > highest + 1, `${node.name} has compacted all revisions before the recovery`);
       for (const key of this.promised) {
         const found = mvcc.get(key, 0);
         assert("kvs" in found && textOf(found.kvs).includes(key), `${node.name} has ${key}`);
