@@ -1,8 +1,8 @@
 /** Operations and flags of a whole member that drawn runs do not use. */
 
 import { cluster, kv, lease, maintenance } from "@etcd-ts/api";
-import { DowngradeRequest_DowngradeAction as Action, AlarmType } from "@etcd-ts/api/etcdserverpb";
-import { describe, expect, test, vi } from "vitest";
+import { DowngradeRequest_DowngradeAction as Action } from "@etcd-ts/api/etcdserverpb";
+import { expect, test, vi } from "vitest";
 import { scriptedCluster } from "./testing/scripted-cluster.js";
 import { bytesOf } from "./text.js";
 

@@ -75,7 +75,7 @@ export interface Backend {
   sizeBytes(): number;
   sizeInUseBytes(): number;
   /** What rows take; 0 or little for an empty database. Default: `sizeInUseBytes`. */
-  dataBytes?(): number;
+  dataBytes(): number;
   /** How many blocks `getRecord` has checked and decoded so far. */
   blockReads?(): number;
   /** Whether some rows may not be in memory, so that reading them would wait for a disk. */

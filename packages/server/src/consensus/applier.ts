@@ -41,14 +41,14 @@ export interface ApplierPorts {
   readonly membership: Membership;
   backend(): AppliedBackend;
   /** The change of membership at `index` is applied only after `done` has been called, in a later iteration. */
-  secureCommit?(index: number, done: () => void): void;
+  secureCommit(index: number, done: () => void): void;
   /** Puts a change into force in raft; `nodeId` 0 changes nothing. */
   applyConfChange(change: ConfChange): ConfState;
   wantsResult(id: bigint): boolean;
   /** Before a normal entry is applied or skipped. Returns `ApplyOptions.keptRangeBudget`. */
-  entryBegins?(entry: Entry): Budget | undefined;
+  entryBegins(entry: Entry): Budget | undefined;
   /** After that, and before `applied` and `settle`. */
-  entryEnded?(entry: Entry, outcome: Outcome): void;
+  entryEnded(entry: Entry, outcome: Outcome): void;
   /** Called when the entry of a request was applied, in `ms` milliseconds, before its result is delivered. */
   applied(entry: Entry, outcome: Outcome, ms: number): void;
   /** The result of a proposal, whoever made it. */
@@ -65,7 +65,7 @@ export interface ApplierPorts {
 export interface AppliedBackend extends Backend {
   readonly isCongested: boolean;
   /** Called between the slices of an entry; true when the next one has to wait. */
-  spill?(): boolean;
+  spill(): boolean;
   whenRelieved(): Promise<void>;
 }
 
@@ -255,7 +255,7 @@ export class Applier {
           return this.#schedule();
         }
         const backend = this.#ports.backend();
-        if (this.#ports.machine.busy ? backend.spill?.() : backend.isCongested) return this.#waitForRelief();
+        if (this.#ports.machine.busy ? backend.spill() : backend.isCongested) return this.#waitForRelief();
         const entry = batch.entries[batch.next] as Entry;
         assert(entry.index === this.#index + 1, "entries are applied once, in order");
         if (entry.type !== EntryType.normal && this.#waitsForCommit(entry)) return;
@@ -337,7 +337,7 @@ export class Applier {
    */
   #waitsForCommit({ index }: Entry): boolean {
     const { secureCommit, machine } = this.#ports;
-    if (secureCommit === undefined || index <= Math.max(this.#securedIndex, machine.applied.index)) return false;
+    if (index <= Math.max(this.#securedIndex, machine.applied.index)) return false;
     this.#scheduled = true;
     secureCommit(index, () => {
       this.#securedIndex = index;
@@ -392,11 +392,11 @@ export class Applier {
     // The clock is read once for each entry: one entry's end time is the next one's start time.
     if (!machine.busy) {
       this.#beganMs = this.#lookedAtMs;
-      this.#options.keptRangeBudget = this.#ports.entryBegins?.(entry);
+      this.#options.keptRangeBudget = this.#ports.entryBegins(entry);
     } else this.resumedSlices++;
     const outcome = machine.busy ? machine.resume(units) : machine.apply(entry, this.#options, units);
     if (outcome === undefined) return false;
-    this.#ports.entryEnded?.(entry, outcome);
+    this.#ports.entryEnded(entry, outcome);
     if (outcome.kind === "empty") this.#ports.termBegan();
     else if (outcome.kind !== "skipped") {
       this.#lookedAtMs = this.#ports.clock.now();

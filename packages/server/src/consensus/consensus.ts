@@ -536,7 +536,7 @@ export class Consensus {
       electionTimeoutMs: this.electionTimeoutMs,
       proposals: () => this.#proposals.progress,
       readingSinceMs: () => this.#reads.waitingSinceMs,
-      renewingSinceMs: () => this.#ports.renewingSinceMs?.(),
+      renewingSinceMs: () => this.#ports.renewingSinceMs(),
       isCongested: () => this.#ports.backend().isCongested,
       longWorkSlices: () => this.applier.resumedSlices + (schedulerOf(this.#parts.clock)?.bulkSlices ?? 0),
     });

@@ -25,7 +25,7 @@ export interface LeadershipPorts {
   /** Monotonic milliseconds since when another member is reachable; undefined while it is not. */
   activeSince(id: bigint): number | undefined;
   /** Chooses the voter to hand over to now. It is the first of `ids`, unless an equally good one has a higher priority. */
-  successor?(ids: readonly bigint[]): bigint | undefined;
+  successor(ids: readonly bigint[]): bigint | undefined;
   /** Milliseconds for which a leader that was replaced early may still renew leases; see `FastFailover`. */
   oldRenewalsMs(): number;
   /** Milliseconds since this member's last tick. */
@@ -181,7 +181,7 @@ export class Leadership {
     const asked = new Set<bigint>();
     while (this.isLeader) {
       const ids = this.#connectedVoters().filter((id) => !asked.has(id));
-      const id = this.#ports.successor?.(ids) ?? ids[0];
+      const id = this.#ports.successor(ids) ?? ids[0];
       if (id === undefined) return;
       asked.add(id);
       const refusal = await new Promise<Refusal | undefined>((resolve) => {

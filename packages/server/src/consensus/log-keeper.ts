@@ -38,7 +38,7 @@ export interface LogKeeperOptions {
   /** The maximum size of the WAL in bytes; may be Infinity. */
   readonly walBytesMax: number;
   /** What the WAL may take instead, if that is more, while a follower gets a snapshot or is catching up. */
-  catchUpWalBytesMax?(): number;
+  catchUpWalBytesMax(): number;
   /** The approximate limit on the bytes of applied entries that are kept in memory for a member that lacks them. */
   readonly memoryBytesMax: number;
   /** Whether followers can get entries from the WAL. If not, a hold keeps any number of them in memory. */
@@ -332,7 +332,7 @@ export class LogKeeper {
     if (this.isHeld || followerIndexes.some(isCatchingUp)) this.#catchingUpAtMs = clock.now();
     this.#followerIndexes = followerIndexes;
     if (clock.now() - this.#catchingUpAtMs > catchUpPauseMsMax) return walBytesMax;
-    return Math.max(walBytesMax, catchUpWalBytesMax?.() ?? 0);
+    return Math.max(walBytesMax, catchUpWalBytesMax());
   }
 
   #purgeTo(retention: Retention): Promise<void> {

@@ -51,7 +51,7 @@ export class LogRetention {
     );
     const space = new LogSpace({ clock, logger, keeper: this.keeper, walBytesMax, freeBytes: () => wal.freeBytes() });
     wal.beforeSave = (entries) => space.beforeWrite(entries);
-    if (parts.diskSpace !== undefined) parts.diskSpace.purgeLog = () => this.keeper.purgeReleased();
+    parts.diskSpace.purgeLog = () => this.keeper.purgeReleased();
     const resume = (follower: bigint): void => {
       raft.sendHeld(follower);
       loop.poke();

@@ -13,7 +13,7 @@ import { withQuietMark } from "./quiet.js";
 export interface PeerTrafficEvents {
   send(messages: readonly Message[]): void;
   /** See quiet.ts. */
-  isQuiet?(): boolean;
+  isQuiet(): boolean;
 }
 
 export interface PeerTrafficPorts {
@@ -43,7 +43,7 @@ export class PeerTraffic {
   /** Tells the leader which messages this follower can do without for a moment. */
   marked(message: Message): Message {
     const isResponse = message.type === MessageType.appResp || message.type === MessageType.heartbeatResp;
-    return isResponse && this.#ports.events.isQuiet?.() === true ? withQuietMark(message) : message;
+    return isResponse && this.#ports.events.isQuiet() ? withQuietMark(message) : message;
   }
 
   /** Sends the messages of a Ready. */

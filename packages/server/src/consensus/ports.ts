@@ -42,7 +42,7 @@ export interface ConsensusParts {
   readonly raft: RawNode;
   readonly log: MemoryStorage;
   readonly wal: Wal;
-  readonly diskSpace?: DiskSpace;
+  readonly diskSpace: DiskSpace;
   /** The index of the last snapshot record in the WAL. */
   readonly markedIndex: number;
   readonly machine: StateMachine;
@@ -65,7 +65,7 @@ export interface ConsensusPorts {
   connectedSince(id: bigint): number | undefined;
   probe(id: bigint, done: (isRefused: boolean) => void): void;
   /** See `WaitsPorts`. */
-  renewingSinceMs?(): number | undefined;
+  renewingSinceMs(): number | undefined;
   /** See `PeerTransport.supportsRetries`. */
   supportsRetries(id?: bigint): boolean | undefined;
   /** See `LeadershipPorts.successor`. */

@@ -25,13 +25,13 @@ export interface ProposalQueueEvents {
   /** Raft refused a proposal, or never saw it because there is no leader and this member's disk hangs. */
   proposalDropped(key: number, reason: "by raft" | "no leader"): void;
   /** Whether the leader has confirmed that it takes proposals that are bound to a term. */
-  bindsProposals?(leader: NodeId): boolean;
+  bindsProposals(leader: NodeId): boolean;
   /** Called before proposals are forwarded to a leader without that support. Returns those that may be forwarded. */
-  forwarding?(proposals: readonly PendingProposal[]): readonly PendingProposal[];
+  forwarding(proposals: readonly PendingProposal[]): readonly PendingProposal[];
   /** This member leads, and is about to append these proposals of a member; returns those that it should. */
-  appending?<Proposal extends Pick<Entry, "data">>(from: NodeId, proposals: readonly Proposal[]): readonly Proposal[];
+  appending<Proposal extends Pick<Entry, "data">>(from: NodeId, proposals: readonly Proposal[]): readonly Proposal[];
   /** Whether proposals should wait although a leader is known. `RaftLoop.poke` must follow when that ends. */
-  holdsProposals?(): boolean;
+  holdsProposals(): boolean;
 }
 
 export interface ProposalQueuePorts {
@@ -83,7 +83,7 @@ export class ProposalQueue {
       this.#forwarded.hold(message, clock.now() + this.#heldMsMax);
       return;
     }
-    const entries = (lead === id ? events.appending?.(message.from, message.entries) : undefined) ?? message.entries;
+    const entries = lead === id ? events.appending(message.from, message.entries) : message.entries;
     if (entries.length > 0) raft.step(entries === message.entries ? message : { ...message, entries });
   }
 
@@ -119,13 +119,13 @@ export class ProposalQueue {
   #handOver(batch: readonly PendingProposal[]): void {
     const { raft, events } = this.#ports;
     const { id, lead, term } = raft;
-    const isBound = lead === id || events.bindsProposals?.(lead) === true;
+    const isBound = lead === id || events.bindsProposals(lead);
     for (const proposal of batch) {
       proposal.term = term;
       proposal.isBound = isBound;
     }
     if (isBound && lead !== id) return events.send([boundProposal({ from: id, to: lead }, term, batch)]);
-    const taken = (isBound ? events.appending?.(id, batch) : events.forwarding?.(batch)) ?? batch;
+    const taken = isBound ? events.appending(id, batch) : events.forwarding(batch);
     if (taken.length === 0 || raft.proposeMany(taken) === undefined) return;
     for (const { key } of taken) events.proposalDropped(key, "by raft");
   }
@@ -142,7 +142,7 @@ export class ProposalQueue {
   get #takesProposals(): boolean {
     const { raft, events, stall } = this.#ports;
     return (
-      raft.lead !== none && !stall.isSuspended && !this.#ports.isTransferring() && events.holdsProposals?.() !== true
+      raft.lead !== none && !stall.isSuspended && !this.#ports.isTransferring() && !events.holdsProposals()
     );
   }
 }

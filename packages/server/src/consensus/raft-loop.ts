@@ -48,7 +48,7 @@ export interface RaftLoopEvents extends ProposalQueueEvents, WalQueueEvents, Pee
   /** Called first in each iteration, so that waiting reads can start a ReadIndex round. Returns their number. */
   beforeIteration(): number;
   /** While this is true the member does not campaign, and Raft's election timeout does not run. */
-  holdsElection?(): boolean;
+  holdsElection(): boolean;
   /** Whether reads are waiting for a round that could start now. */
   wantsIteration(): boolean;
   /** Called last in each iteration, to send the responses that have become ready. */
@@ -155,12 +155,12 @@ export class RaftLoop {
   tick(): void {
     if (this.#stopped) return;
     this.#proposals.tick();
-    if (this.#stall.beforeTick() && this.#events.holdsElection?.() !== true) this.#raft.tick();
+    if (this.#stall.beforeTick() && !this.#events.holdsElection()) this.#raft.tick();
     this.#pokeIfNeeded();
   }
 
   campaign(): void {
-    if (this.#events.holdsElection?.() === true) return;
+    if (this.#events.holdsElection()) return;
     this.#raft.campaign();
     this.poke();
   }
@@ -333,7 +333,7 @@ export class RaftLoop {
     for (const message of ready.messages) {
       if (message.to === localAppendThread) this.#writes.add(message);
       else if (message.to !== localApplyThread) toPeers.push(this.#traffic.marked(message));
-      else if (this.#applyWork.length === 0 && (this.isLeader || !this.#events.isQuiet?.())) this.#apply(message);
+      else if (this.#applyWork.length === 0 && (this.isLeader || !this.#events.isQuiet())) this.#apply(message);
       else this.#applyWork.push(message);
     }
     if (toPeers.length > 0) this.#traffic.send(toPeers);

@@ -41,13 +41,13 @@ export interface WalQueueEvents {
   /** A snapshot received from the leader is persisted in the WAL and must replace the state machine's state. */
   snapshotPersisted(snapshot: Snapshot, installed: () => void): void;
   /** Entries are about to be written to the log. */
-  writing?(entries: readonly Entry[]): void;
+  writing(entries: readonly Entry[]): void;
   /** Entries are durable in the log; the times are monotonic milliseconds. */
   written(entries: readonly Entry[], beganMs: number, endedMs: number): void;
   /** The other work done for clients since the last call, as an equivalent number of reads. */
   otherWork(): number;
   /** Whether the member is writing a large file, whose syncs may delay a sync of the log. */
-  isDiskBusy?(): boolean;
+  isDiskBusy(): boolean;
   /** Sends the pending responses to clients now, without waiting for the end of the iteration. */
   flushResponses(): void;
 }
@@ -82,7 +82,7 @@ export class WalQueue {
 
   add(message: Message): void {
     this.#waiting.push(message);
-    this.#ports.events.writing?.(message.entries);
+    this.#ports.events.writing(message.entries);
   }
 
   /** The completion of a write in progress is ignored. */
@@ -129,7 +129,7 @@ export class WalQueue {
     }
     if (bytes > inLoopBytesMax) return false;
     const reads = count === 0 ? 0 : newReads + this.#ports.events.otherWork();
-    if (count > 0 && this.#ports.events.isDiskBusy?.() === true) return false;
+    if (count > 0 && this.#ports.events.isDiskBusy()) return false;
     return this.#place.isLoop({ entries: count, bytes, reads });
   }
 

@@ -13,7 +13,7 @@ export interface HealthProbe {
   /** Names of the alarms that are on, `NOSPACE` or `CORRUPT`, once for each member they are on at. */
   alarms(): readonly string[];
   /** Whether this member has found its own data to be wrong, which raises no alarm. */
-  isCorrupt?(): boolean;
+  isCorrupt(): boolean;
   hasLeader(): boolean;
   /** Whether it refuses clients because it is a learner, which a replica does not. */
   isLearner(): boolean;
@@ -76,7 +76,7 @@ interface HealthQuestion {
 async function unhealthyReason(probe: HealthProbe, { excluded, serializable }: HealthQuestion): Promise<string> {
   const alarm = probe.alarms().find((name) => !excluded.has(name));
   if (alarm !== undefined) return `ALARM ${alarm === "NOSPACE" || alarm === "CORRUPT" ? alarm : "UNKNOWN"}`;
-  if (probe.isCorrupt?.() === true) return "DATA CORRUPT";
+  if (probe.isCorrupt()) return "DATA CORRUPT";
   if (!serializable && !probe.hasLeader()) return "RAFT NO LEADER";
   const error = await (serializable ? probe.serializableRead() : probe.linearizableRead());
   return error === undefined ? "" : `RANGE ERROR:${error}`;
@@ -96,7 +96,7 @@ function createChecks(probe: HealthProbe) {
       name: "data_corruption",
       run: async () => {
         if (probe.alarms().includes("CORRUPT")) return "alarm activated: CORRUPT";
-        return probe.isCorrupt?.() === true ? "this member's data is corrupt" : undefined;
+        return probe.isCorrupt() ? "this member's data is corrupt" : undefined;
       },
     },
     nonLearner: { name: "non_learner", run: async () => (probe.isLearner() ? "not supported for learner" : undefined) },

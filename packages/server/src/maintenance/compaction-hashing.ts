@@ -13,7 +13,7 @@ const smallRevisionsMax = 20_000;
 const smallBytesMax = 8 << 20;
 
 export function isQuickToHash(backend: Backend, revisionCount: number): boolean {
-  return revisionCount <= smallRevisionsMax && (backend.dataBytes?.() ?? backend.sizeInUseBytes()) <= smallBytesMax;
+  return revisionCount <= smallRevisionsMax && backend.dataBytes() <= smallBytesMax;
 }
 
 export function compactionHashing(

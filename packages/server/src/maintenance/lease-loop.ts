@@ -18,7 +18,7 @@ export interface LeaseLoopPorts {
   /** Asks a quorum whether this member still leads. */
   confirmLeadership(done: (leads: boolean) => void): void;
   /** While leadership is being transferred, a proposal would reach a successor that may have renewed the lease. */
-  isTransferring?(): boolean;
+  isTransferring(): boolean;
   /** Proposes a revoke; `done` when it has been applied, refused or has timed out. */
   revoke(id: bigint, done: () => void): void;
   checkpoint(checkpoints: readonly { readonly id: bigint; readonly remainingTtl: number }[]): void;
@@ -64,7 +64,7 @@ export class LeaseLoop {
     if (expired.length === 0 && checkpoints.length === 0) return;
     this.#ports.confirmLeadership((leads) => {
       // Leases that are skipped here are handed out again after the lessor's retry interval.
-      if (!leads || this.#stopped || this.#ports.isTransferring?.() === true) return;
+      if (!leads || this.#stopped || this.#ports.isTransferring()) return;
       if (checkpoints.length > 0) this.#ports.checkpoint(checkpoints);
       for (const id of expired) this.#queue.push(id);
       this.#pump();
@@ -73,7 +73,7 @@ export class LeaseLoop {
 
   #pump(): void {
     const { lessor, judgedAtMs } = this.#ports;
-    if (this.#ports.isTransferring?.() === true) this.#queue = [];
+    if (this.#ports.isTransferring()) this.#queue = [];
     while (this.#inFlight < waitLimits.revocationsInFlight && !this.#stopped) {
       const id = this.#queue.shift();
       if (id === undefined) return;

@@ -26,7 +26,7 @@ export interface ReadBudget {
   /** Calls `resume` when it is, unless the request has ended or is refused. */
   wait(resume: () => void): void;
   /** Ends the request, in place of `done`: its response alone needs more memory than there is. */
-  refuseSize?(bytesMax: number): void;
+  refuseSize(bytesMax: number): void;
 }
 
 /** See scheduler/overload.ts and send-wait.ts. */
@@ -111,7 +111,7 @@ export class LongReads {
       this.#waiting.charge(flow, quantumMs);
       if (result === undefined) {
         const { sharedBytesMax, aloneBytesMax } = this.#memory;
-        if (budget?.refuseSize === undefined || read.keptBytes <= aloneBytesMax) {
+        if (budget === undefined || read.keptBytes <= aloneBytesMax) {
           if (read.keptBytes > sharedBytesMax && budget?.isAvailable() === false) return waitForBudget(budget);
           return this.#continue(read, (isPaused) => this.#slices.defer(isPaused ? begin : step, flow));
         }

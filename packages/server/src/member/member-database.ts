@@ -186,7 +186,7 @@ export class MemberDatabase {
     const { diskSpace } = this.#parts;
     database.onDamage = (error) => this.#ports.quarantine.damaged(error);
     database.beforeCommit = (batchBytes) => this.images.readers.beforeCommit(batchBytes);
-    if (diskSpace !== undefined) database.makeRoom = () => diskSpace.reclaim();
+    database.makeRoom = () => diskSpace.reclaim();
   }
 
   #takeOverLongHashes(): void {
@@ -255,7 +255,7 @@ export class MemberDatabase {
     const { quarantine } = this.#ports;
     const { machine, mvcc } = this.#parts;
     // The entries that are skipped may have changed a password or deleted a user.
-    if (quarantine.finding !== undefined) this.#parts.forgetTokens?.();
+    if (quarantine.finding !== undefined) this.#parts.forgetTokens();
     const previous = this.#live;
     this.#live = live;
     previous.database.onDamage = () => {};

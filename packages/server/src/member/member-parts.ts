@@ -77,15 +77,15 @@ export interface PeerTransport {
    * Returns the monotonic time since which a stream with a peer has been open without a break, or undefined while none
    * is.
    */
-  connectedSince?(id: bigint): number | undefined;
+  connectedSince(id: bigint): number | undefined;
   /** Reports whether every URL of a peer refuses a new connection. */
-  probe?(id: bigint, done: (isRefused: boolean) => void): void;
+  probe(id: bigint, done: (isRefused: boolean) => void): void;
   /**
    * Whether a peer takes part in safe retries, as its last stream said; undefined before it had one. Without an id:
    * false if any peer does not.
    */
-  supportsRetries?(id?: bigint): boolean | undefined;
-  readonly preference?: PreferencePeers;
+  supportsRetries(id?: bigint): boolean | undefined;
+  readonly preference: PreferencePeers;
   readonly leases: LeaseForwarding;
   /** Asks the leader to promote a learner. */
   promote(promotion: Promotion, done: (result: Promoted) => void): void;
@@ -130,14 +130,14 @@ export interface MemberParts extends MemberState {
   readonly received: ReceivedSnapshots;
   readonly defragmentation: Defragmentation;
   /** Everything that builds a second database shares this. */
-  readonly diskSpace?: DiskSpace;
-  readonly repairFiles?: RepairFiles;
+  readonly diskSpace: DiskSpace;
+  readonly repairFiles: RepairFiles;
   /** Without it the index has no checkpoint. */
   readonly checkpoints?: CheckpointerOptions | undefined;
   /** Without them memory has no quota. */
   readonly memoryLimits?: MemoryLimits | undefined;
   /** Revokes the tokens that are kept in memory. */
-  forgetTokens?(): void;
+  forgetTokens(): void;
   /** Creates the backend for a database that came with a snapshot. */
   makeLive(database: Database): Live;
   readonly metrics: MemberMetrics;

@@ -407,11 +407,6 @@ export class Member {
     this.#runtime.ownRequests.raiseCorrupt(memberId, done);
   }
 
-  /** Watchers are behind: catches them up in steps between other work. */
-  syncWatchersSoon(): void {
-    this.#runtime.background.syncWatchers();
-  }
-
   /** Writes a row of `meta` that is this member's own and no entry's. */
   putMeta(key: Uint8Array, value: Uint8Array): void {
     this.#database.putMeta(key, value);

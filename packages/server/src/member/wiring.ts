@@ -110,7 +110,7 @@ export function makePreferredLeader({ parts, consensus }: Wiring, quarantine: Qu
     takeover: takesOver ? { ...shared, consensus, heartbeatMs: settings.heartbeatMs } : undefined,
     leadership: consensus.leadership,
     peers: transport?.preference,
-    connectedSince: (id) => transport?.connectedSince?.(id),
+    connectedSince: (id) => transport?.connectedSince(id),
     appliedIndex: () => consensus.applier.index,
     unfit: () => (quarantine.isActive ? "quarantined" : defragmentation.isRunning ? "defragmenting" : undefined),
   });

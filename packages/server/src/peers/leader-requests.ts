@@ -19,9 +19,9 @@ export interface LeaderLookup {
   /** Headers that name the leader and its cluster, so that another member at its address refuses the request. */
   leaderHeaders(): Readonly<Record<string, string>>;
   /** Called for each such refusal. */
-  misdirected?(url: string): void;
+  misdirected(url: string): void;
   /** Calls the listener when the known leader changes; returns a function that ends that. */
-  onLeaderChange?(listener: () => void): (() => void) | undefined;
+  onLeaderChange(listener: () => void): (() => void) | undefined;
 }
 
 export interface LeaderRequest<Result> extends Pick<PostRequest, "headers" | "repeatAfterMs" | "onQueued"> {
@@ -71,7 +71,7 @@ export async function askLeader<Result>(
       const response = await unlessReplaced(lookup, url, posted);
       const result = response === undefined ? undefined : judged(response, judge);
       if (result !== undefined) return result;
-      if (response?.status === 412) lookup.misdirected?.(url);
+      if (response?.status === 412) lookup.misdirected(url);
     }
     if (clock.now() + pauseMs >= deadline) throw (urls.length === 0 ? "noLeader" : "timeout") satisfies Refusal;
     await new Promise<void>((resolve) => void clock.setTimer(pauseMs, resolve));
@@ -95,7 +95,7 @@ function unlessReplaced(
   posted: Promise<PostResponse | undefined>,
 ): Promise<PostResponse | undefined> {
   return new Promise((resolve) => {
-    const stopListening = lookup.onLeaderChange?.(() => {
+    const stopListening = lookup.onLeaderChange(() => {
       const urls = lookup.leaderUrls();
       if (urls.length > 0 && !urls.includes(url)) resolve(undefined);
     });

@@ -42,7 +42,7 @@ export interface PeerEnvironment {
   /** A peer can be reached, after it could not. */
   becameActive(): void;
   /** The last stream with a peer has closed. */
-  disconnected?(id: bigint): void;
+  disconnected(id: bigint): void;
   reportUnreachable(id: bigint): void;
   /** A peer says that this member was removed from the cluster. */
   removed(by: bigint): void;
@@ -74,7 +74,7 @@ export class Peer {
       id,
       environment.metrics.peer(hexId(id)),
       () => environment.becameActive(),
-      () => environment.disconnected?.(id),
+      () => environment.disconnected(id),
     );
     const reports = {
       reportUnreachable: () => environment.reportUnreachable(id),

@@ -37,7 +37,7 @@ export interface SnapshotSenderPorts {
   /** The peer says that this member was removed from the cluster. */
   removed(): void;
   /** Whether a learner is about to become a voter, and so does not wait for other learners. */
-  isFutureVoter?(id: bigint): boolean;
+  isFutureVoter(id: bigint): boolean;
 }
 
 /** What the sender needs of this member. */
@@ -87,7 +87,7 @@ export class SnapshotSender {
     const { hardState, progress } = member.raftStatus();
     const receiver = progress.find(({ id }) => id === to);
     if (hardState.term !== term || receiver?.state !== "snapshot") return "obsolete";
-    if (!receiver.isLearner || this.#ports.isFutureVoter?.(to) === true) return "voter";
+    if (!receiver.isLearner || this.#ports.isFutureVoter(to)) return "voter";
     return receiver.recentActive ? "learner" : "silent learner";
   }
 

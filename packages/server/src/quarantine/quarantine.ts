@@ -31,13 +31,13 @@ export interface QuarantinePorts {
   progress(): Status["progress"];
   isConnected(id: bigint): boolean;
   /** See `LeadershipPorts.successor`. */
-  successor?(ids: readonly bigint[]): bigint | undefined;
+  successor(ids: readonly bigint[]): bigint | undefined;
   /** Calls `done` when the transfer has succeeded or failed. */
   moveLeader(to: bigint, done: () => void): void;
   raiseCorrupt(done: () => void): void;
   /** See `RawNode.avoidLeadership`. */
-  avoidLeadership?(avoids: boolean): void;
-  stepDown?(): void;
+  avoidLeadership(avoids: boolean): void;
+  stepDown(): void;
 }
 
 /** How often a quarantined member looks whether it leads. */
@@ -172,7 +172,7 @@ export class Quarantine {
   /** Call this at the start, and whenever the alarms may have changed. */
   update(): void {
     const { clock, logger } = this.#ports;
-    this.#ports.avoidLeadership?.(!this.may("lead") && !this.isOnlyVoter && !this.#servesIntactRows);
+    this.#ports.avoidLeadership(!this.may("lead") && !this.isOnlyVoter && !this.#servesIntactRows);
     const isActive = !this.may("serve");
     if (isActive === this.#isActive) return;
     this.#isActive = isActive;
@@ -188,7 +188,7 @@ export class Quarantine {
   /** A copy has arrived, which a leader cannot install. With another voter, it hands over by itself. */
   stepDownIfAlone(): void {
     const { memberId, isLeader, progress, stepDown } = this.#ports;
-    if (isLeader() && progress().every(({ id, isLearner }) => id === memberId || isLearner)) stepDown?.();
+    if (isLeader() && progress().every(({ id, isLearner }) => id === memberId || isLearner)) stepDown();
   }
 
   stop(): void {
@@ -233,7 +233,7 @@ export class Quarantine {
       .sort((left, right) => right.match - left.match);
     if (candidates.every(({ id }) => this.#asked.has(id))) this.#asked.clear();
     const ids = candidates.map(({ id }) => id).filter((id) => !this.#asked.has(id));
-    const successor = this.#ports.successor?.(ids) ?? ids[0];
+    const successor = this.#ports.successor(ids) ?? ids[0];
     if (successor !== undefined) this.#asked.add(successor);
     return successor;
   }

@@ -29,7 +29,7 @@ export interface ResponseBudget {
     then: { readonly goOn: () => void; readonly refuse: () => void },
   ): void;
   /** The call is refused with `message`, because of a limit. */
-  reportRefusal?(call: ServerCall, limit: ClientLimit, message: string): void;
+  reportRefusal(call: ServerCall, limit: ClientLimit, message: string): void;
 }
 
 export class Context implements RequestContext {
@@ -127,7 +127,7 @@ export class Context implements RequestContext {
   refuse(refusal: Refusal, notBeforeMs?: number): void {
     const status = statusOf(refusal);
     const limit = limitOf(refusal);
-    if (limit !== undefined) this.#member.room?.reportRefusal?.(this.call, limit, status.message);
+    if (limit !== undefined) this.#member.room?.reportRefusal(this.call, limit, status.message);
     if (notBeforeMs === undefined || this.call.endLater === undefined) this.call.end(status);
     else this.call.endLater(status, notBeforeMs);
   }

@@ -61,6 +61,6 @@ export class Quota {
 
   /** Whether the data and so many more bytes are within the storage quota. */
   fits(backend: Backend, cost: number): boolean {
-    return (backend.dataBytes?.() ?? backend.sizeInUseBytes()) + cost < this.#limitBytes;
+    return backend.dataBytes() + cost < this.#limitBytes;
   }
 }

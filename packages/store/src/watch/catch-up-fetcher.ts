@@ -28,7 +28,7 @@ export class CatchUpFetcher {
   fetchFor(queue: CatchUpQueue, lo: number | undefined, rowsMax: number): boolean {
     const requested = this.#requested;
     this.#requested = "nothing";
-    if (lo === undefined || requested === "previous" || this.#source.isCold?.() !== true) return false;
+    if (lo === undefined || requested === "previous" || !this.#source.isCold()) return false;
     const stepRows = rowsOfStep(this.#source, queue, lo, rowsMax);
     if (requested === "nothing") {
       stepRows.fetch(this.#fetches);
@@ -54,7 +54,7 @@ export class CatchUpFetcher {
       }
       return ++rows < rowsMax && bytes < this.#bytesMax;
     });
-    for (const [key, revision] of changed) this.#source.fetch?.(key, revision - 1, this.#fetches);
+    for (const [key, revision] of changed) this.#source.fetch(key, revision - 1, this.#fetches);
   }
 }
 

@@ -12,7 +12,7 @@ export interface WatchSource {
   /** The last compacted revision: history below it is gone. −1 when nothing was ever compacted. */
   compactRevision(): number;
   /** See `Mvcc.intactRevision`. */
-  intactRevision?(): number;
+  intactRevision(): number;
   /** Whether a key in [lo, hi) has changed at `revision` or since; `hi` undefined = no upper bound. */
   changedSince(lo: string, hi: string | undefined, revision: number): boolean;
   /**
@@ -30,11 +30,11 @@ export interface WatchSource {
    * The rows of these ranges, whose revisions must be above the compacted one. Undefined if finding them takes more than
    * `unitsMax`, of which a row takes about one.
    */
-  selectRows?(ranges: Iterable<WantedRange>, unitsMax: number): SelectedRows | undefined;
+  selectRows(ranges: Iterable<WantedRange>, unitsMax: number): SelectedRows | undefined;
   /** See these three methods of `Mvcc`. */
-  isCold?(): boolean;
-  fetch?(key: string, revision: number, fetches: Fetches): void;
-  fetchRecords?(main: number, sub: number, count: number, fetches: Fetches): void;
+  isCold(): boolean;
+  fetch(key: string, revision: number, fetches: Fetches): void;
+  fetchRecords(main: number, sub: number, count: number, fetches: Fetches): void;
 }
 
 /** The changes of `key`, or of [key, end) if it is a range, from `minRevision` on. */
@@ -74,5 +74,5 @@ export interface Publisher {
   /** `changes` are undefined when they are too many for one step. */
   setListener(listener: (revision: number, changes: readonly Change[] | undefined) => void): void;
   /** See `Mvcc.observePrevious`. */
-  observePrevious?(reads: (key: string) => boolean): void;
+  observePrevious(reads: (key: string) => boolean): void;
 }

@@ -13,11 +13,11 @@ export function rowsOfStep(source: WatchSource, queue: CatchUpQueue, lo: number,
   // The index may have forgotten rows of the compacted revision that a watcher still gets.
   const maySelect = within === undefined && lo > source.compactRevision();
   // A scan reads at least one row for each revision, so the search never costs more than the scan that it may save.
-  const selected = maySelect ? source.selectRows?.(queue.round, Math.min(rowsMax, end - lo)) : undefined;
+  const selected = maySelect ? source.selectRows(queue.round, Math.min(rowsMax, end - lo)) : undefined;
   if (selected !== undefined) return selected;
   const { main, sub } = within ?? { main: lo, sub: 0 };
   return {
-    fetch: (fetches) => source.fetchRecords?.(main, sub, rowsMax, fetches),
+    fetch: (fetches) => source.fetchRecords(main, sub, rowsMax, fetches),
     scan: (visit) => source.scanRecords(main, sub, end, visit),
   };
 }

@@ -102,7 +102,7 @@ export class WatchHub {
   /** Subscribes to the revisions that the store publishes from now on. */
   follow(store: Publisher): void {
     store.setListener((revision, changes) => this.published(revision, changes));
-    store.observePrevious?.((key) => wantsPrevious(this.#synced, key) || wantsPrevious(this.#near.group, key));
+    store.observePrevious((key) => wantsPrevious(this.#synced, key) || wantsPrevious(this.#near.group, key));
   }
 
   // Streams and watchers.
@@ -394,7 +394,7 @@ export class WatchHub {
 
   /** The oldest revision that any watcher may read. */
   #oldestRevision(): number {
-    const intact = this.#recent?.isEmpty === false ? this.#source.intactRevision?.() : undefined;
+    const intact = this.#recent?.isEmpty === false ? this.#source.intactRevision() : undefined;
     return intact ?? this.#source.compactRevision();
   }
 

@@ -27,7 +27,7 @@ export interface ReadersOptions {
   readonly clock: Clock;
   readonly limits?: Pick<LimitLog, "reached"> | undefined;
   /** Undefined where that is unknown. */
-  fileSpace?(): FileSpace | undefined;
+  fileSpace(): FileSpace | undefined;
 }
 
 export interface Reader {
@@ -115,7 +115,7 @@ export class Readers {
       throw new ImageAbortedError("too many wait for an image of the database");
     }
     try {
-      reader.atStart = fileSpace?.();
+      reader.atStart = fileSpace();
       return await read(reader);
     } finally {
       this.#leave(lane, reader);
@@ -124,7 +124,7 @@ export class Readers {
 
   /** Whether the disk has room for all that a reader can keep. */
   hasRoom(): boolean {
-    const space = this.#options.fileSpace?.();
+    const space = this.#options.fileSpace();
     return space === undefined || space.freeBytes >= space.fileBytes + reserveBytes;
   }
 
@@ -140,7 +140,7 @@ export class Readers {
   beforeCommit(batchBytes: number): void {
     const readers = Object.values(this.#lanes).flatMap(({ running }) => [...running]);
     if (readers.length === 0) return;
-    const space = this.#options.fileSpace?.();
+    const space = this.#options.fileSpace();
     if (space === undefined) return;
     const isShort = space.freeBytes - batchBytes < Math.max(space.unusedBytes, reserveBytes);
     for (const reader of readers) reader.writtenBytes += batchBytes + commitOverheadBytes;
@@ -149,7 +149,7 @@ export class Readers {
 
   /** Ends those that run, because the file of a replaced database must be removed. */
   freeSpace(): void {
-    this.#endForSpace(() => true, this.#options.fileSpace?.());
+    this.#endForSpace(() => true, this.#options.fileSpace());
   }
 
   #endForSpace(isInTheWay: (reader: Running) => boolean, space: FileSpace | undefined): void {

@@ -78,8 +78,8 @@ export const retriesBugs: readonly Bug[] = [
     name: "kept-response-unread",
     history: "a member where nobody waits for a transaction records its response without the ranges",
     file: "server/src/consensus/applier.ts",
-    find: "this.#options.keptRangeBudget = this.#ports.entryBegins?.(entry);",
-    replace: "this.#ports.entryBegins?.(entry);",
+    find: "this.#options.keptRangeBudget = this.#ports.entryBegins(entry);",
+    replace: "this.#ports.entryBegins(entry);",
     replay: { seed: 2, overrides: retrying },
   },
   {
