@@ -1,8 +1,8 @@
 /** Clusters whose members hold data as a release without checksums leaves them, with a wrong value in some. */
 
-import { readFileSync, rmSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { BufferedBackend, createNodeEnv, Defragmentation, LiveDatabase } from "@etcd-ts/server/internal";
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { BatchWriter, BufferedBackend, createNodeEnv, openLmdbDatabase, tableNames } from "@etcd-ts/server/internal";
 import { Cluster, type ClusterMember, until } from "../cluster/cluster.js";
 import { databaseFile } from "./damage.js";
 
@@ -24,16 +24,23 @@ export async function bootAll(members: readonly ClusterMember[]): Promise<void> 
   await Promise.all(members.map(({ process }) => process.boot()));
 }
 
-/** Gives a stopped member a database in data format 1 of which nothing is recorded, as b0a6836 has. */
+/** Gives a stopped member a database in data format 1, without checksums, of which nothing is recorded. */
 export async function makeFormatOne({ process }: ClusterMember): Promise<void> {
-  const env = createNodeEnv({ logLevel: "error" });
   const directory = dirname(databaseFile(process.dataDirectory));
-  rmSync(join(directory, "STATE"), { force: true });
-  const live = new LiveDatabase(await env.openDatabase(directory));
-  const defragmentation = new Defragmentation(env, dirname(directory));
-  await defragmentation.run(live, 1);
-  await defragmentation.stop();
-  await live.close();
+  const source = await createNodeEnv({ logLevel: "error" }).openDatabase(directory);
+  const batch = new BatchWriter();
+  for (const table of tableNames.keys()) {
+    source.scan(table, new Uint8Array(), undefined, (key, value) => {
+      batch.add(table, key, value);
+      return true;
+    });
+  }
+  await source.close();
+  for (const name of readdirSync(directory)) rmSync(join(directory, name));
+  const raw = await openLmdbDatabase(directory, { format: 1 });
+  await raw.commit(batch.upTo(batch.place));
+  await raw.close();
+  writeFileSync(join(dirname(directory), "CURRENT"), `${basename(directory)}\n`);
 }
 
 /** Turns `rightValue` into `wrongValue` in a stopped member, where no checksum notices it. */
@@ -60,8 +67,11 @@ export function loseDatabase({ process }: ClusterMember): void {
   rmSync(databaseFile(process.dataDirectory));
 }
 
-export function formatOf({ process }: ClusterMember): 1 | 2 {
-  return readFileSync(join(process.dataDirectory, "member/CURRENT"), "utf8").endsWith(" 2\n") ? 2 : 1;
+/** Whether the database that was converted from data format 1 is still beside the live one. */
+export function keepsFormatOne({ process }: ClusterMember): boolean {
+  const directory = dirname(databaseFile(process.dataDirectory));
+  const { convertedFrom } = JSON.parse(readFileSync(join(directory, "STATE"), "utf8")) as { convertedFrom?: string };
+  return convertedFrom !== undefined && existsSync(join(dirname(directory), convertedFrom, "data.mdb"));
 }
 
 /** What the member has made durable. */

@@ -45,6 +45,10 @@ test.each(readdirSync(data))("data of %s", async (name) => {
     const url = `http://${member.endpoint}`;
     expect(await contentsOf(url)).toEqual(contents);
     expect(readFileSync(join(directory, "member/CURRENT"), "utf8")).toMatch(/ 2\n$/);
+    // A sole member confirms its data itself, so no database of data format 1 stays.
+    await expect
+      .poll(() => readdirSync(join(directory, "member")).filter((each) => /^lmdb/.test(each)))
+      .toHaveLength(1);
     const put = { key: btoa("new"), value: btoa("x") };
     expect((await fetch(`${url}/v3/kv/put`, { method: "POST", body: JSON.stringify(put) })).status).toBe(200);
     await member.stop({ force: true });

@@ -10,7 +10,7 @@ import {
   bootAll,
   changeValue,
   eventually,
-  formatOf,
+  keepsFormatOne,
   loseDatabase,
   makeFormatOne,
   recordedState,
@@ -35,8 +35,8 @@ afterEach(() => cluster.close());
 async function upgradeWithWrongValue(size: number, flags: readonly string[] = []): Promise<Five> {
   cluster = await startWithValue(size, flags);
   await stopAll(cluster.members);
-  for (const member of cluster.members) await makeFormatOne(member);
   await changeValue(cluster.members[0]!);
+  for (const member of cluster.members) await makeFormatOne(member);
   return cluster.members as Five;
 }
 
@@ -52,7 +52,7 @@ async function outvoteWithoutRepair(): Promise<Five> {
   const members = await upgradeWithWrongValue(3);
   const [m0, m1, m2] = members;
   await bootAll([m1, m2]);
-  await eventually("the migrations", () => formatOf(m1) === 2 && formatOf(m2) === 2);
+  await eventually("the confirmations", () => !keepsFormatOne(m1) && !keepsFormatOne(m2));
   const backup = `${m0.process.directory}/before`;
   cpSync(m0.process.dataDirectory, backup, { recursive: true });
   const elsewhere = `exec "$@" --listen-peer-urls=http://127.0.0.1:${await freePort()}`;
@@ -83,7 +83,7 @@ test("a copy of unconfirmed data does not outvote the only good member, and the 
   await untilMetric(m2, "etcd_ts_data_disputed 1");
   await eventually("the alarm", async () => (await m0.client.maintenance.alarmList()).alarms[0]?.memberId === 0n);
   expect(await Promise.all(all.map(valueAt))).toEqual([wrongValue, wrongValue, rightValue]);
-  expect([m0, m2].map(formatOf)).toEqual([1, 1]);
+  expect([m0, m2].map(keepsFormatOne)).toEqual([true, true]);
   const words = [join(repository, "bin/etcdctl"), `--endpoints=${cluster.endpoints}`, "doctor"];
   const { stdout } = spawnSync(process.execPath, words, { encoding: "utf8" });
   expect(stdout).toMatch(/The members' data differ, as found by/);
@@ -96,7 +96,7 @@ test("a copy of unconfirmed data does not outvote the only good member, and the 
   await m2.client.maintenance.alarmDisarm(0n, "CORRUPT");
   for (const member of all) await untilMetric(member, "etcd_ts_data_confirmed 1");
   await untilMetric(m2, "etcd_ts_data_disputed 0");
-  await eventually("the migration", () => formatOf(m2) === 2);
+  await eventually("the removal of the old database", () => !keepsFormatOne(m2));
   expect(await Promise.all(all.map(valueAt))).toEqual([rightValue, rightValue, rightValue]);
   expect((await m0.client.kv.get("unconfirmed data")).count).toBe(1);
   await m0.client.kv.put("writes", "work again");
@@ -133,14 +133,16 @@ test("an old copy of the volume, from before the finding, is outvoted again", as
   cpSync(`${m0.process.directory}/before`, m0.process.dataDirectory, { recursive: true });
   await m0.process.boot();
   await expectAllRight();
+  const damaged = join(m0.process.dataDirectory, "member/damaged");
+  await eventually("the kept databases", () => existsSync(damaged) && readdirSync(damaged).length === 2);
 });
 
-test("after the operator has accepted the data, the only voter confirms and migrates them", async () => {
+test("after the operator has accepted the data, the only voter confirms them", async () => {
   const [m0, m1, m2] = await outvoteWithoutRepair();
   await stopAll([m1, m2]);
   expect(etcdutl("verify", "--accept-damage", "--data-dir", m0.process.dataDirectory).status).toBe(0);
   await m0.process.boot(["node", join(repository, "bin/etcd"), "--force-new-cluster"]);
-  await eventually("the migration", () => formatOf(m0) === 2);
+  await eventually("the removal of the old database", () => !keepsFormatOne(m0));
   expect(await valueAt(m0)).toBe(wrongValue);
 });
 
@@ -179,7 +181,7 @@ test("a Raft snapshot of unconfirmed data keeps the version that it replaces", a
   await m2.process.boot();
   await untilLogged(m2, '"differing-members":[]');
   await untilMetric(m2, "etcd_ts_data_disputed 1");
-  expect(formatOf(m0)).toBe(1);
+  expect(keepsFormatOne(m0)).toBe(true);
 
   // The steps of docs/incidents/damaged-data.md that make a snapshot of the kept version.
   const scratch = join(m2.process.directory, "scratch");
@@ -191,7 +193,7 @@ test("a Raft snapshot of unconfirmed data keeps the version that it replaces", a
 
   rmSync(join(member, kept), { recursive: true });
   await untilMetric(m2, "etcd_ts_data_confirmed 1");
-  await eventually("the migration", () => formatOf(m0) === 2);
+  await eventually("the removal of the old database", () => !keepsFormatOne(m0));
 });
 
 test("of five, two good members outvote a wrong one and its two copies", async () => {
@@ -207,17 +209,17 @@ test("of five, two good members outvote a wrong one and its two copies", async (
   expect((await m0.client.maintenance.alarmList()).alarms).toEqual([]);
 });
 
-test("of two, neither is replaced or migrated until the operator decides", async () => {
+test("of two, neither is replaced or loses its old database until the operator decides", async () => {
   const [m0, m1] = await upgradeWithWrongValue(2);
   await bootAll([m0, m1]);
   for (const member of [m0, m1]) await untilMetric(member, "etcd_ts_data_disputed 1");
   expect(await allValues()).toEqual([wrongValue, rightValue]);
-  expect([m0, m1].map(formatOf)).toEqual([1, 1]);
+  expect([m0, m1].map(keepsFormatOne)).toEqual([true, true]);
   await m0.process.stop();
   rmSync(dirname(databaseFile(m0.process.dataDirectory)), { recursive: true });
   await m0.process.boot();
   await expectAllRight();
-  await eventually("the migration", () => formatOf(m1) === 2);
+  await eventually("the removal of the old database", () => !keepsFormatOne(m1));
 });
 
 test("founders that were restored from one snapshot have one vote", async () => {

@@ -25,8 +25,8 @@ async function withWrongVoter(replicaCount, flags) {
   await cluster.caughtUp();
   const [voter] = cluster.members;
   await voter.process.stop();
-  await makeFormatOne(voter);
   await changeValue(voter);
+  await makeFormatOne(voter);
   return cluster;
 }
 

@@ -1,6 +1,6 @@
 /**
  * The committed part of the live database, as the backend needs it: ordered tables of byte rows, one durable
- * transaction at a time, and reads of one snapshot. `Database` is the released port. Inside, the store of rows is
+ * transaction at a time, and reads of one snapshot. The write buffer sees a `Database` as a
  * `RowStore` (storage/backend/row-store.ts), and the map of blocks below it is `BlockMap` (storage/blocks/block-map.ts).
  */
 
@@ -108,7 +108,7 @@ export interface PinnedDatabase {
   isCold?(): boolean;
   /** As `Database.fetch`. */
   fetch?(table: number, key: Uint8Array, wanted: WantedRows): Promise<void> | undefined;
-  /** Pinned reads of data format 1 are not checked row by row: whoever reads a whole table passes its rows to this. */
+  /** Whoever reads a whole table passes its rows to this. See storage/snapshot/compared-rows.ts. */
   startCheck?(table: number): TableCheck | undefined;
   /** Call this once. Nothing may be read afterwards. */
   release(): void;
@@ -182,7 +182,7 @@ export interface Database {
   readonly leaves?: Leaves;
   /** It is absent where nothing is stored. */
   readonly format?: DataFormat | undefined;
-  /** It is present when rows have checksums: `get` and `scan` then throw `DatabaseDamagedError` for a bad or missing row. */
+  /** It is present when rows have checksums. In data format 2, `get` and `scan` throw `DatabaseDamagedError` for a bad or missing row. */
   readonly integrity?: DatabaseIntegrity;
   /** Longest key a row may have, in bytes. */
   readonly keySizeMax: number;
@@ -230,8 +230,6 @@ export interface Database {
 }
 
 export interface DatabaseOptions {
-  /** The format of a database that is created; an existing one keeps its own. Default: 2. */
-  readonly format?: DataFormat | undefined;
   /** The database was created earlier: if its file is gone, that is an error, and no empty one is made. */
   readonly mustExist?: boolean;
   /** No file is created or changed: commits stay in memory. The database must exist. */

@@ -9,7 +9,7 @@ import {
   type Env,
   type Logger,
   openBlocks,
-  openChecked,
+  openFormat1,
 } from "@etcd-ts/server/internal";
 import type { Incarnation } from "./incarnation.js";
 import type { SimRandom } from "./random.js";
@@ -120,7 +120,7 @@ export function createSimEnv(options: SimEnvOptions): Env {
         }
       },
     }),
-    openDatabase: async (directory) => {
+    openDatabase: async (directory, { isReadOnly = false } = {}) => {
       let content = machine.databases.get(directory);
       if (content === undefined) {
         content = new DatabaseContent();
@@ -132,7 +132,12 @@ export function createSimEnv(options: SimEnvOptions): Env {
         fault: () => faultOf(diskFaults(), directory),
       });
       if (content.format === 1)
-        return openChecked(database, { path: directory, crc32c, pause: () => incarnation.complete(0, () => {}) });
+        return openFormat1(database, {
+          path: directory,
+          crc32c,
+          isReadOnly,
+          pause: () => incarnation.complete(0, () => {}),
+        });
       if (options.coldDisk) database.makeCold();
       const cacheBytes = options.readsFromDisk || options.coldDisk ? 0 : undefined;
       return openBlocks(database, { path: directory, crc32c, cacheBytes });

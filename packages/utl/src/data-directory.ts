@@ -20,6 +20,7 @@ import {
   listSegments,
   liveDirectory,
   type OfflineEnv,
+  openConverted,
   saveImage,
   tryLockForReading,
   withStoppedMember,
@@ -69,14 +70,14 @@ export class DataDirectory {
   /** Changes the database and gives its free pages back. Rejects when there is none, or while a member runs. */
   async rebuild(change: Change = async () => {}): Promise<void> {
     if (!(await this.isOurs())) return this.#rebuildGo(change);
+    await this.write(async (directory) => (await openConverted(this.#env, this.#member, directory)).database.close());
     await this.checkStart().catch((error: unknown) => this.#fillFromLog(error));
     await this.write(async (directory) => {
       const live = new LiveDatabase(await this.#env.openDatabase(directory, { mustExist: true }));
       try {
         await change(live);
         const defragmentation = new Defragmentation(this.#env, this.#member);
-        // Only a member migrates, since it can compare its data with its peers first.
-        await defragmentation.run(live, live.format);
+        await defragmentation.run(live);
         await defragmentation.stop();
         // It was made for the former database, and has the names of compacted keys.
         await this.#env.disk.remove(checkpointDirectory(this.#member));

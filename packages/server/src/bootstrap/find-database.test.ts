@@ -28,17 +28,14 @@ test.each([
   expect(await env.disk.exists(note)).toBe(true);
 });
 
-test.each([
-  [1, "lmdb-2\n"],
-  [2, "lmdb-2 2\n"],
-])("the database that CURRENT names is used, and with data format %i CURRENT then reads %j", async (format, text) => {
+test("the database that CURRENT names is used, and CURRENT then names its format", async () => {
   const env = memberEnv();
   await writeDatabase(env, "lmdb-1");
-  Object.assign(await writeDatabase(env, "lmdb-2", { isLive: true }), { format });
+  await writeDatabase(env, "lmdb-2", { isLive: true });
   const found = await findDatabase(env, directories);
   expect(found).toMatchObject({ description: `database file ${member}/lmdb-2/data.mdb`, isImported: false });
   await found.accept();
-  expect(await current(env)).toBe(text);
+  expect(await current(env)).toBe("lmdb-2 2\n");
 });
 
 test.each([

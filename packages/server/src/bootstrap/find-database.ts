@@ -1,6 +1,7 @@
 /**
  * Finds the database of a data directory, or builds its first one. A database that should be there is never replaced by
- * an empty one, and nothing is deleted here but a first database that was never completed.
+ * an empty one, and nothing is deleted here but a first database that was never completed. One of data format 1 is
+ * converted at once, even if the start is then refused; the old one stays beside it.
  */
 
 import { ImageFormatError } from "@etcd-ts/bbolt";
@@ -18,6 +19,7 @@ import {
   setAside,
 } from "../storage/backend/directory.js";
 import { pointCurrent, withAdvice } from "../storage/recovery-advice.js";
+import { openConverted } from "../storage/snapshot/format-conversion.js";
 import { hasGoDatabase, importGoDatabase } from "../storage/snapshot/import-go-database.js";
 import { Wal } from "../storage/wal/wal.js";
 import { isImportOutdated, notePath, refusalOfImport } from "./outdated-import.js";
@@ -53,10 +55,9 @@ export async function findDatabase(env: DatabaseEnv, directories: MemberDirector
   if (await isImportOutdated(env, directories)) return buildFirstDatabase(env, directories, directory);
   // A process that was killed may have renamed CURRENT without a sync.
   await disk.syncDirectory(memberDirectory);
-  const database = await env.openDatabase(directory, { mustExist: true });
-  const nothing = async (): Promise<void> => {};
-  const accept = database.format === 1 ? nothing : () => requireCurrentFormat(disk, memberDirectory);
-  return { database, directory, description: describeFile(directory), isImported: false, accept, abandon: nothing };
+  const live = await openConverted(env, memberDirectory, directory);
+  const accept = (): Promise<void> => requireCurrentFormat(disk, memberDirectory);
+  return { ...live, description: describeFile(live.directory), isImported: false, accept, abandon: async () => {} };
 }
 
 export function describeFile(directory: string): string {

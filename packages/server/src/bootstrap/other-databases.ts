@@ -40,6 +40,8 @@ export async function retireOtherDatabases(env: Omit<Env, "network">, live: Live
     const path = `${memberDirectory}/${name}`;
     if (path === live.directory) continue;
     try {
+      const { convertedFrom, state } = await knownDataRecord(disk, live.directory);
+      if (name === convertedFrom && state !== "confirmed") continue;
       await retire(env, path, live);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;

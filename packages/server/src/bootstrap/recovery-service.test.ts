@@ -1,5 +1,4 @@
 import { expect, test, vi } from "vitest";
-import { trackLog } from "../member/last-entry.js";
 import { FakeClock } from "../peers/testing/fake-clock.js";
 import { FakeLogger } from "../peers/testing/fake-network.js";
 import { MemoryDisk } from "../storage/memory/memory-disk.js";
@@ -23,12 +22,15 @@ async function prepare({ own = {}, other = {}, backups = undefined } = {}) {
   const env = { disk: new MemoryDisk({ forgets: () => false }), clock: new FakeClock(), logger: new FakeLogger() };
   await env.disk.makeDirectory(directory);
   const demoted = [];
+  const durable = { lastIndex: 10 };
   const member = {
     ...{ memberId: 1n, clusterId: 7n, leader: 0n, isLeader: false, clock: env.clock },
     ...{ electionTimeoutMs: 100, requestTimeoutMs: 700, lessor: { count: 3 }, quarantine: { isActive: false } },
-    metrics: { strangers: { startedMs: 0 }, learnerPromoteFailures: { with: () => ({}) } },
+    metrics: { learnerPromoteFailures: { with: () => ({}) } },
     membership: { lastRecovery: { source: "2" }, demotedIds: () => [...demoted] },
-    onLeaderChange: vi.fn(),
+    get logView() {
+      return { ...log, ...durable, ...(this.leader !== 0n && { leaderlessTimeouts: 0 }) };
+    },
     moveLeader: vi.fn((_, done) => done()),
     waitApplied: vi.fn((_, done) => done(true)),
     // Member 8 has not caught up.
@@ -37,8 +39,6 @@ async function prepare({ own = {}, other = {}, backups = undefined } = {}) {
       done(id === 8n ? { refusal: "learnerNotReady" } : { members: [] });
     }),
   };
-  const durable = { lastIndex: () => 10, term: () => 2 };
-  trackLog(member, durable);
   await env.clock.advance(1000);
   const members = [reported("1", own), reported("2", other), ...["3", "4", "5"].map((id) => reported(id))];
   const service = new RecoveryService(env, config, member, { report: async () => ({ members }), backups });
@@ -103,7 +103,7 @@ test.each([
 
 test.each([
   ["gets a leader", ({ member }) => Object.assign(member, { leader: 2n })],
-  ["gets an entry", ({ durable }) => Object.assign(durable, { lastIndex: () => 11 })],
+  ["gets an entry", ({ durable }) => Object.assign(durable, { lastIndex: 11 })],
   ["is quarantined", ({ member }) => Object.assign(member.quarantine, { isActive: true })],
 ])("a source that %s during the survey stores nothing", async (_, change) => {
   const parts = await prepare();

@@ -16,6 +16,7 @@ import { readOwner } from "../storage/backend/owner.js";
 import { explainWalError, replaceOrKeepDatabase, withAdvice } from "../storage/recovery-advice.js";
 import { DatabaseImage } from "../storage/snapshot/database-image.js";
 import { finishSwitch, unfinishedSwitch } from "../storage/snapshot/finish-switch.js";
+import { openUnconverted } from "../storage/snapshot/format-conversion.js";
 import { checkUnused, hasGoDatabase, importGoDatabase } from "../storage/snapshot/import-go-database.js";
 import { listSegments, readLog, segmentsFrom } from "../storage/wal/log-reader.js";
 import { Wal } from "../storage/wal/wal.js";
@@ -37,7 +38,7 @@ export interface StoppedMember {
   readonly scratchDirectory: string;
   /** Takes the database as it is, without the entries that only the log has: for a log that is lost or damaged. */
   readonly ignoresLog?: boolean;
-  /** Applies the log in memory, under a shared lock. Otherwise our database is brought up to date, as by a start. */
+  /** Applies the log in memory, under a shared lock. Otherwise a database of data format 2 is brought up to date. */
   readonly isReadOnly?: boolean;
   /** Changes the state before the image is made. It is not called when the log is ignored. */
   readonly prepare?: (backend: BufferedBackend, state: MemberState, memberId: bigint) => void;
@@ -152,7 +153,9 @@ async function withOurDatabase<Result>(
     const received =
       walDirectory === undefined ? undefined : await unfinishedSwitch(env, memberDirectory, walDirectory);
     const directory = received?.directory ?? (await liveDirectory(env.disk, memberDirectory)) ?? memberDirectory;
-    const database = await env.openDatabase(directory, { mustExist: true, isReadOnly });
+    const database = await (isReadOnly
+      ? env.openDatabase(directory, { mustExist: true, isReadOnly })
+      : openUnconverted(env, memberDirectory, directory));
     return await withDatabase(env, config, { database, description: describeFile(directory), walDirectory }, use);
   } finally {
     await lock.release();

@@ -3,6 +3,8 @@ import { encodeEntry, StoreFixture } from "@etcd-ts/store/testing";
 import { expect, test, vi } from "vitest";
 import { Applier, type ApplierPorts } from "./applier.js";
 
+const neutralPorts = { entryBegins: () => undefined, entryEnded: () => {}, secureCommit: (_index, done) => done() };
+
 test.each([
   ["its budget", 0, [3, 6, 8]],
   ["its time", 6, [2, 4, 6, 8]],
@@ -16,14 +18,14 @@ test.each([
     unitsPerIteration: 1000,
     clock: { now: () => (nowMs += entryMs), defer: (callback: () => void) => deferred.push(callback) },
     machine: store.machine,
-    backend: () => store.backend,
+    backend: () => Object.assign(store.backend, { spill: () => false }),
     wantsResult: () => false,
     applied: () => count++,
     settle: () => {},
     progressed: () => {},
   } as unknown as ApplierPorts;
   const { index } = store;
-  const applier = new Applier(ports, { index, term: 1, confState: {} as ConfState });
+  const applier = new Applier({ ...neutralPorts, ...ports }, { index, term: 1, confState: {} as ConfState });
   const allExist = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), result: 1 } as const;
   const data = encodeEntry({ header: { id: 7n }, txn: { compare: [allExist] } });
   const entries = Array.from({ length: 8 }, (_, i) => ({
@@ -65,14 +67,14 @@ test.each([
     unitsPerIteration: 1000,
     clock: { now: () => 0, defer: (callback: () => void) => deferred.push(callback) },
     machine: store.machine,
-    backend: () => store.backend,
+    backend: () => Object.assign(store.backend, { spill: () => false }),
     wantsResult: () => true,
     applied: () => {},
     settle: () => {},
     progressed: () => {},
   } as unknown as ApplierPorts;
   const { index } = store;
-  const applier = new Applier(ports, { index, term: 1, confState: {} as ConfState });
+  const applier = new Applier({ ...neutralPorts, ...ports }, { index, term: 1, confState: {} as ConfState });
   const entries = Array.from({ length: 20 }, (_, i) => ({
     index: index + 1 + i,
     term: 1,
@@ -106,7 +108,7 @@ function backlog(count) {
       defer: (callback) => deferred.push(callback),
     },
     machine: store.machine,
-    backend: () => store.backend,
+    backend: () => Object.assign(store.backend, { spill: () => false }),
     wantsResult: () => false,
     entryBegins: () => void state.nowMs++,
     applied: () => state.applied++,
@@ -121,7 +123,13 @@ function backlog(count) {
     type: EntryType.normal,
     data,
   }));
-  return { store, deferred, state, entries, applier: new Applier(ports, { index, term: 1, confState: {} }) };
+  return {
+    store,
+    deferred,
+    state,
+    entries,
+    applier: new Applier({ ...neutralPorts, ...ports }, { index, term: 1, confState: {} }),
+  };
 }
 
 test("a slice grows with the other work before it, from 10 to 30 ms", () => {

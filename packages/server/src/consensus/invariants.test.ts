@@ -8,6 +8,7 @@ import { expect, test } from "vitest";
 import { FakeClock, settle } from "../peers/testing/fake-clock.js";
 import { noPacing } from "./pacing.js";
 import { RaftLoop } from "./raft-loop.js";
+import { neutralEvents } from "./testing/neutral-events.js";
 import type { LogWriter } from "./wal-queue.js";
 
 const confState = { voters: [1n, 2n, 3n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
@@ -43,6 +44,7 @@ async function run(batches: readonly (readonly Message[])[], { writer, output = 
       ...{ saveReceivedSnapshot: async () => {}, ...writer },
     },
     events: {
+      ...neutralEvents,
       ...{ softStateChanged: none, readConfirmed: none, snapshotPersisted: none, written: none, proposalDropped: none },
       ...{ beforeIteration: none, afterIteration: none, flushResponses: none, otherWork: none },
       wantsIteration: () => false,

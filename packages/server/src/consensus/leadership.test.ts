@@ -48,7 +48,7 @@ function setUp(voterIds = [1n, 2n, 3n]) {
     heartbeatsLate: vi.fn(),
     leaderFound: vi.fn(),
   };
-  const leadership = new Leadership(ports);
+  const leadership = new Leadership(Object.assign(ports, { successor: () => undefined, ...ports }));
   const leads = (id: bigint): void => {
     const softState = { lead: id, raftState: id === 1n ? RaftState.leader : RaftState.follower };
     Object.assign(loop, { isLeader: id === 1n, softState });

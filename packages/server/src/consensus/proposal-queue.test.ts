@@ -2,6 +2,7 @@ import { createMessage, MessageType, none } from "@etcd-ts/raft";
 import { describe, expect, test, vi } from "vitest";
 import { boundProposal } from "../retries/peer-messages.js";
 import { ProposalQueue } from "./proposal-queue.js";
+import { neutralEvents } from "./testing/neutral-events.js";
 
 const [self, other, third] = [1n, 2n, 3n];
 
@@ -10,7 +11,7 @@ function setUp(lead, optionalEvents = {}) {
   const state = { nowMs: 7, isTransferring: false };
   const raft = { id: self, lead, term: 5, step: vi.fn(), proposeMany: vi.fn() };
   const stall = { isSuspended: false, isHandingOver: false };
-  const events = { send: vi.fn(), proposalDropped: vi.fn(), ...optionalEvents };
+  const events = { ...neutralEvents, send: vi.fn(), proposalDropped: vi.fn(), ...optionalEvents };
   const queue = new ProposalQueue({
     ...{ raft, stall, events, clock: { now: () => state.nowMs } },
     ...{ electionTimeoutMs: 1000, requestTimeoutMs: 7000, proposalBatchBytesMax: 10 },

@@ -4,6 +4,7 @@ import type { Clock } from "../env.js";
 import { writeBytesMax } from "./append-work.js";
 import { pacingLimits } from "./pacing.js";
 import { RaftLoop } from "./raft-loop.js";
+import { neutralEvents } from "./testing/neutral-events.js";
 
 const electionTick = 10;
 
@@ -96,6 +97,7 @@ function follower(work?: () => number, readsWait = () => false, isDiskBusy = () 
     clock: { now: () => state.nowMs, defer: (callback) => deferred.push(callback) } as Partial<Clock> as Clock,
     logger: { log: none },
     events: {
+      ...neutralEvents,
       ...unheard,
       committed: (entries, applied) => {
         steps.push(`applied ${entries.map(({ index }) => index).join()}`);
@@ -396,6 +398,7 @@ test("a leader takes the next configuration change while the entries behind the 
     clock: { now: () => 0, defer: (callback) => deferred.push(callback), setTimer: () => ({ cancel: none }) },
     logger: { log: none },
     events: {
+      ...neutralEvents,
       ...unheard,
       committed: (entries, applied) => batches.push({ last: entries.at(-1).index, applied }),
       wantsIteration: () => false,

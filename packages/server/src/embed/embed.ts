@@ -12,7 +12,6 @@ import { type FeatureGate, featureGateTable } from "../config/feature-gates.js";
 import type { MemberConfig } from "../config/member-config.js";
 import { startFields } from "../config/start-fields.js";
 import type { Env } from "../env.js";
-import { migrateFormat } from "../maintenance/format-migration.js";
 import type { Member } from "../member/member.js";
 import { MemberMetrics } from "../metrics/member-metrics.js";
 import { NodeDisk } from "../platform/disk/disk.js";
@@ -196,7 +195,6 @@ async function becomeReady(
   versions.start();
   await publishAttributes(member, { name: config.name, clientUrls }, () => end.hasEnded);
   end.throwIfEnded();
-  await migrateFormat(member);
   if (rootPassword !== undefined) await enableAuthentication(member, config, rootPassword, () => end.hasEnded);
   if (!config.memory) await markAsOurs(world.disk, config.dataDir);
   end.throwIfEnded();
@@ -307,9 +305,7 @@ async function worldOf(given: MemberConfig, platform: Platform): Promise<Surroun
 
 /** Source: etcd server/etcdserver/bootstrap.go maybeDefragBackend. */
 async function defragmentAtStart(member: Member, { bootstrapDefragThresholdBytes }: MemberConfig): Promise<void> {
-  // The migration of data format 1 defragments, after the data was compared with the peers'.
-  if (bootstrapDefragThresholdBytes === 0 || member.quarantine.finding !== undefined || member.database.format === 1)
-    return;
+  if (bootstrapDefragThresholdBytes === 0 || member.quarantine.finding !== undefined) return;
   const size = member.backend.sizeBytes();
   const inUse = member.backend.sizeInUseBytes();
   if (size - inUse < bootstrapDefragThresholdBytes) {
@@ -331,8 +327,8 @@ async function takePart(env: Env, assembled: AssembledMember, config: MemberConf
   const { member, corruption, repairer } = assembled;
   await loadJournal(env, config.dataDir, member);
   await defragmentAtStart(member, config);
-  // A migration gives the rows new checksums, whatever they hold.
-  const compares = config.featureGates.InitialCorruptCheck || member.database.format === 1;
+  // A conversion gives the rows new checksums, whatever they hold.
+  const compares = config.featureGates.InitialCorruptCheck || member.quarantine.data.isConverted;
   const inconsistency = compares ? await corruption.checkInitially() : undefined;
   if (inconsistency !== undefined) member.quarantine.outvoted(inconsistency);
   await member.quarantine.data.settled();

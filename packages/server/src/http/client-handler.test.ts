@@ -53,6 +53,7 @@ const probe: MemberProbe = {
   alarms: () => state.alarms,
   hasLeader: () => state.hasLeader,
   isLearner: () => state.isLearner,
+  isCorrupt: () => false,
   serializableRead: async () => state.serializableError,
   linearizableRead: async () => state.linearizableError,
   clusterVersion: () => state.clusterVersion,

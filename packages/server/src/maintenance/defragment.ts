@@ -1,7 +1,6 @@
 /** The logging, metrics and error handling around a requested defragmentation. */
 
 import { StatusCode } from "@etcd-ts/grpc";
-import type { DataFormat } from "../database.js";
 import type { Clock, Logger } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import type { Refusal } from "../refusal.js";
@@ -22,7 +21,6 @@ export interface DefragmentParts {
 export async function defragment(
   { backend, database }: { readonly backend: BufferedBackend; readonly database: LiveDatabase },
   { clock, logger, metrics, defragmentation }: DefragmentParts,
-  format: DataFormat | undefined,
 ): Promise<Refusal | undefined> {
   const startedAt = clock.now();
   const before = backend.sizeBytes();
@@ -30,7 +28,7 @@ export async function defragment(
   metrics.defragInflight = 1;
   try {
     await backend.flush();
-    await defragmentation.run(database, format);
+    await defragmentation.run(database);
   } catch (error) {
     const text = error instanceof Error ? error.message : String(error);
     logger.log("warn", "failed to defragment", { error: text });

@@ -24,6 +24,7 @@ function start() {
     clock,
     lessor,
     judgedAtMs: () => now,
+    isTransferring: () => false,
     confirmLeadership: (done) => confirmations.push(done),
     revoke: (id) => revoked.push(id),
     checkpoint: () => undefined,

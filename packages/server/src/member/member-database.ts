@@ -164,8 +164,7 @@ export class MemberDatabase {
       await compactions;
       if (this.#isStopped) return "stopped";
     }
-    const format = this.#ports.quarantine.may("migrate") ? 2 : this.database.format;
-    const refusal = this.installer.isReplacing ? snapshotComes : await defragment(this.#live, this.#parts, format);
+    const refusal = this.installer.isReplacing ? snapshotComes : await defragment(this.#live, this.#parts);
     if (refusal === undefined) this.#checkpointer?.discard();
     return refusal;
   }

@@ -200,7 +200,7 @@ export class Member {
   }
 
   /** The committed rows below the backend. */
-  get database(): Pick<Live["database"], "scan" | "scrub" | "digest" | "format" | "diskFreeBytes" | "isInPlace"> {
+  get database(): Pick<Live["database"], "scan" | "scrub" | "digest" | "diskFreeBytes" | "isInPlace"> {
     return this.#database.database;
   }
 

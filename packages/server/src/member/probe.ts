@@ -21,7 +21,7 @@ function textOf(refusal: Refusal): string {
 
 const notServing = "the member does not serve clients yet";
 
-/** The metrics ports open before the client ports, which may wait long, for example for a migration. */
+/** The metrics ports open before the client ports, which may wait long, for example for a quorum. */
 export function memberProbe(member: Member, isServingClients: () => boolean = () => true): MemberProbe {
   return {
     alarms: () => member.alarms.get(0).map((alarm) => alarmNames[alarm.alarm] ?? "UNKNOWN"),

@@ -42,6 +42,7 @@ test.each([
     ...{ clock, network: { post }, requestTimeoutMs: 0 },
     leaderUrls: () => ["http://first", "http://second"],
     term: () => 2,
+    onLeaderChange: () => undefined,
     leaderHeaders: () => leaderHeaders,
     leaderTakesBatches: () => false,
   };

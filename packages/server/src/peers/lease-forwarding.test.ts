@@ -20,6 +20,8 @@ function setup(urls: string[] = ["http://leader-a", "http://leader-b"]) {
     requestTimeoutMs: 7000,
     leaderUrls: () => urls,
     term: () => 2,
+    onLeaderChange: () => undefined,
+    misdirected: () => {},
     leaderHeaders: () => ({}),
     leaderTakesBatches: () => false,
   });

@@ -27,6 +27,7 @@ function setup() {
     network,
     logger,
     local,
+    disconnected: () => {},
     dialTimeoutMs: 2000,
     readTimeoutMs: 5000,
     writeTimeoutMs: 5000,

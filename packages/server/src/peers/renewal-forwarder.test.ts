@@ -41,6 +41,8 @@ function setup() {
     ...{ clock, network: { post }, requestTimeoutMs: 7000, repeatAfterMs: 2000, gatherMs: 20 },
     leaderUrls: () => (leader.takesBatches === undefined ? [] : ["http://leader"]),
     term: () => 2,
+    onLeaderChange: () => undefined,
+    misdirected: () => {},
     leaderHeaders: () => ({}),
     leaderTakesBatches: () => leader.takesBatches,
   });
@@ -162,7 +164,9 @@ test("renewals of one lease share a single request only until it is sent", async
   const forwarder = new RenewalForwarder({
     ...{ clock: new FakeClock(), network: { post }, requestTimeoutMs: 7000, repeatAfterMs: 2000 },
     term: () => 2,
+    misdirected: () => {},
     ...{ leaderUrls: () => ["http://leader"], leaderHeaders: () => ({}), leaderTakesBatches: () => false },
+    onLeaderChange: () => undefined,
   });
   const ended = [];
   const renew = (name, id) => forwarder.renew(id, () => ended.push(name));

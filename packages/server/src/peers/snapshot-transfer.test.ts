@@ -73,6 +73,7 @@ function sourceImages(): ImageMaker {
     counts,
     backend: () => source,
     appliedIndex: () => index,
+    fileSpace: () => undefined,
   });
 }
 
@@ -126,6 +127,7 @@ async function transfer(alter: Alter, clock: Clock = env.clock, accepted = "", i
     network: { post: (request) => intercept(request) ?? post(request), openStream: unused, serve: unused },
     local: { memberId: 1n, clusterId, peerUrls: () => [] },
     silenceMsMax: 5000,
+    isFutureVoter: () => false,
     removed: () => reports.push("removed"),
   });
   const reports: string[] = [];

@@ -62,13 +62,13 @@ async function install(standing: Standing | undefined): Promise<void> {
 const kept = () => readdirSync(member).filter((name) => name.endsWith(".kept"));
 
 test.each([
-  ["confirmed", false, "serve lead vote sendCopy replaceOutvoted migrate backUp"],
+  ["confirmed", false, "serve lead vote sendCopy replaceOutvoted backUp"],
   ["unconfirmed", false, "serve lead vote sendCopy backUp"],
   ["damaged", false, ""],
   ["confirmed", true, "lead vote"],
   ["damaged", true, ""],
 ] as const)("%s data, alarmed: %s, may %j", (state, isAlarmed, expected) => {
-  const actions: DataAction[] = ["serve", "lead", "vote", "sendCopy", "replaceOutvoted", "migrate", "backUp"];
+  const actions: DataAction[] = ["serve", "lead", "vote", "sendCopy", "replaceOutvoted", "backUp"];
   expect(actions.filter((action) => permits(state, action, { isAlarmed })).join(" ")).toBe(expected);
 });
 

@@ -77,6 +77,11 @@ export class DataStateKeeper {
     return this.state === "unconfirmed" && (this.#record.isDisputed || this.standing.keepsOtherVersion);
   }
 
+  /** The data come from data format 1, and have not been confirmed since. */
+  get isConverted(): boolean {
+    return this.#record.convertedFrom !== undefined;
+  }
+
   get standing(): Standing {
     const { state, sharesVoteWith, kept } = this.#record;
     return { state, sharesVoteWith, keepsOtherVersion: kept.some(({ differs }) => differs) };
@@ -117,6 +122,7 @@ export class DataStateKeeper {
     if (this.state !== "unconfirmed") return;
     const { kept } = this.#record;
     const undisputed = kept.filter(({ differs }) => !differs);
+    this.#removeFormat1();
     this.#change({ ...unconfirmedRecord, state: "confirmed", kept: undisputed });
     if (isIndependent) this.#remove(undisputed);
     for (const database of kept.filter(({ differs }) => differs || !isIndependent)) {
@@ -178,6 +184,8 @@ export class DataStateKeeper {
       state: isConfirmed ? "confirmed" : "unconfirmed",
       sharesVoteWith: isConfirmed ? [] : withSharer(source.standing?.sharesVoteWith ?? [], source.id),
       isDisputed: false,
+      // The repair keeps it together with the damaged database.
+      convertedFrom: state === "damaged" ? undefined : this.#record.convertedFrom,
       kept: [
         ...kept.filter(({ differs }) => !(differs && isConfirmed)),
         ...(keeps ? [{ name, differs: isDisputed }] : []),
@@ -209,6 +217,7 @@ export class DataStateKeeper {
    * disputed. Afterwards nothing writes to its directory.
    */
   releaseReplaced(): Promise<void> {
+    if (this.state === "confirmed") this.#removeFormat1();
     this.#remove(this.#record.kept.filter(({ differs }) => !differs).slice(0, -1));
     const { kept } = this.#record;
     return this.#inTurn(async () => {
@@ -238,6 +247,18 @@ export class DataStateKeeper {
       for (const database of obsolete) await this.#env.disk.remove(this.#pathOf(database));
     }).catch((error: unknown) => this.#warn("failed to remove a database that is obsolete", { error: String(error) }));
     this.#change({ ...this.#record, kept: this.#record.kept.filter((each) => !obsolete.includes(each)) });
+  }
+
+  /** If this fails, the next start removes it, as any database that the record does not name. */
+  #removeFormat1(): void {
+    const { convertedFrom } = this.#record;
+    if (convertedFrom === undefined) return;
+    const path = `${this.#memberDirectory}/${convertedFrom}`;
+    void this.#inTurn(async () => {
+      await this.#env.disk.remove(path);
+      this.#env.logger.log("info", "removed the database of data format 1, since the data are confirmed", { path });
+    }).catch((error: unknown) => this.#warn("failed to remove a database that is obsolete", { error: String(error) }));
+    this.#change({ ...this.#record, convertedFrom: undefined });
   }
 
   #change(record: DataRecord): void {

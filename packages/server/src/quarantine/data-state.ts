@@ -17,13 +17,11 @@ export type DataAction =
   | "sendCopy"
   /** Send a copy to a member whose data are intact, but outvoted. */
   | "replaceOutvoted"
-  /** Move to data format 2, whose checksums vouch for whatever the rows hold. */
-  | "migrate"
   /** Give a snapshot to a client or to a backup. */
   | "backUp";
 
 const permitted: Readonly<Record<DataState, readonly DataAction[]>> = {
-  confirmed: ["serve", "lead", "vote", "sendCopy", "backUp", "replaceOutvoted", "migrate"],
+  confirmed: ["serve", "lead", "vote", "sendCopy", "backUp", "replaceOutvoted"],
   unconfirmed: ["serve", "lead", "vote", "sendCopy", "backUp"],
   damaged: [],
 };

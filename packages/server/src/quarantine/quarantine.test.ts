@@ -23,6 +23,7 @@ function setUp(voters: bigint[], record = unconfirmedRecord, ports = {}) {
     alarms: { get: () => world.alarmed.map((memberId) => ({ memberId })) },
     membership: { voters: () => voters.map((id) => ({ id })) },
     isLeader: () => true,
+    ...{ successor: () => undefined, avoidLeadership: () => {}, stepDown: () => {} },
     progress: () => [...voters, 9n].map((id) => ({ id, match: Number(id), isLearner: id === 9n })),
     isConnected: (id: bigint) => !world.disconnected.includes(id),
     moveLeader: (to: bigint, done: () => void) => {

@@ -27,6 +27,8 @@ export interface DataRecord {
   readonly isDisputed: boolean;
   /** The databases that snapshots of the leader have replaced, and that are set aside instead of removed. */
   readonly kept: readonly KeptDatabase[];
+  /** The database of data format 1, such as `lmdb-1`, that stays beside the live one until the data are confirmed. */
+  readonly convertedFrom?: string | undefined;
 }
 
 export interface KeptDatabase {
@@ -92,12 +94,14 @@ export function describeRecordedDamage(directory: string, { text }: DamageFindin
 }
 
 /** May throw for a value of another shape. */
-function checked({ state, finding, sharesVoteWith, isDisputed, kept }: DataRecord): DataRecord | undefined {
+function checked(record: DataRecord): DataRecord | undefined {
+  const { state, finding, sharesVoteWith, isDisputed, kept, convertedFrom } = record;
   const hasFinding = ["checksum", "outvoted"].includes(finding?.kind ?? "") && typeof finding?.text === "string";
   const isValid =
     (state === "damaged" ? hasFinding : ["unconfirmed", "confirmed"].includes(state) && finding === undefined) &&
     sharesVoteWith.every((id) => /^[0-9a-f]{1,16}$/.test(id)) &&
     typeof isDisputed === "boolean" &&
-    kept.every(({ name, differs }) => /^lmdb-\d+$/.test(name) && typeof differs === "boolean");
-  return isValid ? { state, finding, sharesVoteWith, isDisputed, kept } : undefined;
+    kept.every(({ name, differs }) => /^lmdb-\d+$/.test(name) && typeof differs === "boolean") &&
+    (convertedFrom === undefined || /^lmdb-\d+$/.test(convertedFrom));
+  return isValid ? { state, finding, sharesVoteWith, isDisputed, kept, convertedFrom } : undefined;
 }

@@ -10,7 +10,6 @@ import { BatchWriter } from "./backend/batch.js";
 import { CommitRefusedError } from "./backend/commit-refused-error.js";
 import { LiveDatabase } from "./backend/live-database.js";
 import { openBlocks } from "./blocks/block-database.js";
-import { openChecked } from "./checksums/checked-database.js";
 import { DiskSpace } from "./disk-space.js";
 import { Defragmentation } from "./snapshot/defragmentation.js";
 import { ReceivedSnapshots } from "./snapshot/received-snapshots.js";
@@ -58,41 +57,38 @@ test("a snapshot whose sender stalls is removed when something else fills the di
   expect(readdirSync(directory)).toEqual([]);
 });
 
-test.each([1, 2])(
-  "a commit that does not fit ends the copy of a database of format %i, and then succeeds",
-  async (format) => {
-    const directory = temporaryDirectory();
-    const env = createNodeEnv();
-    await env.disk.makeDirectory(join(directory, "lmdb-1"));
-    const raw = await openLmdbDatabase(join(directory, "lmdb-1"), { format });
-    // A slow machine would otherwise hand the commit to the thread.
-    raw.commitOffLoop = () => undefined;
-    const options = { ...nodeCodec, path: "data.mdb", pause: async () => {} };
-    const live = new LiveDatabase(await (format === 1 ? openChecked(raw, options) : openBlocks(raw, options)));
-    const space = new DiskSpace(env, directory);
-    live.makeRoom = () => space.reclaim();
-    await live.commit(batchOf(1));
+test("a commit that does not fit ends the copy of the database, and then succeeds", async () => {
+  const directory = temporaryDirectory();
+  const env = createNodeEnv();
+  await env.disk.makeDirectory(join(directory, "lmdb-1"));
+  const raw = await openLmdbDatabase(join(directory, "lmdb-1"), { format: 2 });
+  // A slow machine would otherwise hand the commit to the thread.
+  raw.commitOffLoop = () => undefined;
+  const options = { ...nodeCodec, path: "data.mdb" };
+  const live = new LiveDatabase(await openBlocks(raw, options));
+  const space = new DiskSpace(env, directory);
+  live.makeRoom = () => space.reclaim();
+  await live.commit(batchOf(1));
 
-    const commit = raw.commit.bind(raw);
-    const isFull = () => readdirSync(directory).includes("lmdb-2");
-    vi.spyOn(raw, "commit").mockImplementation((batch) =>
-      isFull() ? Promise.reject(new CommitRefusedError(directory)) : commit(batch),
-    );
-    let committed = Promise.resolve();
-    const openDatabase = (...args) => {
-      committed = live.commit(batchOf(2));
-      return env.openDatabase(...args);
-    };
-    const defragmenting = new Defragmentation({ ...env, openDatabase }, directory, space).run(live);
-    await expect(defragmenting).rejects.toThrow("no space left");
-    await committed;
-    expect([...live.get(0, key)]).toEqual([2]);
+  const commit = raw.commit.bind(raw);
+  const isFull = () => readdirSync(directory).includes("lmdb-2");
+  vi.spyOn(raw, "commit").mockImplementation((batch) =>
+    isFull() ? Promise.reject(new CommitRefusedError(directory)) : commit(batch),
+  );
+  let committed = Promise.resolve();
+  const openDatabase = (...args) => {
+    committed = live.commit(batchOf(2));
+    return env.openDatabase(...args);
+  };
+  const defragmenting = new Defragmentation({ ...env, openDatabase }, directory, space).run(live);
+  await expect(defragmenting).rejects.toThrow("no space left");
+  await committed;
+  expect([...live.get(0, key)]).toEqual([2]);
 
-    // The checksums are right, or the copy would be rejected.
-    const defragmentation = new Defragmentation(env, directory, space);
-    await defragmentation.run(live);
-    expect([...live.get(0, key)]).toEqual([2]);
-    await defragmentation.stop();
-    await live.close();
-  },
-);
+  // The checksums are right, or the copy would be rejected.
+  const defragmentation = new Defragmentation(env, directory, space);
+  await defragmentation.run(live);
+  expect([...live.get(0, key)]).toEqual([2]);
+  await defragmentation.stop();
+  await live.close();
+});

@@ -31,7 +31,7 @@ export interface SpaceClaim {
 /** More than a small commit needs. */
 export const reserveBytesMin: number = 8 << 20;
 /** What the log writes ahead, and its next segment. */
-const reserveBytesMax = 80 << 20;
+export const reserveBytesMax: number = 80 << 20;
 const checkIntervalMs = 100;
 
 interface Held {

@@ -394,8 +394,7 @@ export class WatchHub {
 
   /** The oldest revision that any watcher may read. */
   #oldestRevision(): number {
-    const intact = this.#recent?.isEmpty === false ? this.#source.intactRevision() : undefined;
-    return intact ?? this.#source.compactRevision();
+    return this.#recent?.isEmpty === false ? this.#source.intactRevision() : this.#source.compactRevision();
   }
 
   /** Reads history from `lo` on and gives it to the watchers of the round. */

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { mkdtempSync, rmSync, statSync, truncateSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, statSync, truncateSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -7,6 +7,7 @@ import { type Database, tableNames } from "../../database.js";
 import { BatchWriter } from "../../storage/backend/batch.js";
 import { openCheckedLmdb, verifyLmdb } from "./checked-lmdb.js";
 import { openLmdbDatabase } from "./lmdb-database.js";
+import { rewriteInFormat1 } from "./testing/format-1.js";
 
 async function write(opening: Promise<Database>, ...sizes: number[]): Promise<void> {
   const database = await opening;
@@ -19,16 +20,16 @@ async function write(opening: Promise<Database>, ...sizes: number[]): Promise<vo
 }
 
 test("in format 1 the stored checksums are current until a program writes without them", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "checked-lmdb-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const member = mkdtempSync(join(tmpdir(), "checked-lmdb-"));
+  onTestFinished(() => rmSync(member, { recursive: true }));
+  const directory = join(member, "lmdb-1");
+  mkdirSync(directory);
   const verify = () => verifyLmdb(directory, { accepts: false });
   await write(openLmdbDatabase(directory), 1);
   expect(await verify()).toMatchObject({ stored: "none", findings: [] });
-  // Small commits are made on the event loop; a large one starts the worker, which makes all later ones.
-  for (const sizes of [[2], [], [3, 1 << 20], [1 << 20, 4], []]) {
-    await write(openCheckedLmdb(directory), ...sizes);
-    expect(await verify()).toMatchObject({ stored: "current", rows: 1, findings: [] });
-  }
+  await rewriteInFormat1(directory);
+  await write(openCheckedLmdb(directory));
+  expect(await verify()).toMatchObject({ stored: "current", rows: 1, findings: [] });
   await write(openLmdbDatabase(directory), 5);
   expect(await verify()).toMatchObject({ stored: "outdated", findings: [] });
 });
@@ -53,12 +54,4 @@ test("the worker packs rows tightly, and a file that is truncated while open giv
   await expect(database.commit([])).rejects.toThrow(/data.mdb is damaged.*truncated from \d+ to 0 bytes/);
   expect(() => database.get(lease, Uint8Array.of(9, 0))).toThrow("truncated");
   await database.close();
-});
-
-test("in format 1 the checksums are right after a commit that takes several event-loop iterations", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "checked-lmdb-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  await write(openLmdbDatabase(directory), 1);
-  await write(openCheckedLmdb(directory), 16 << 20);
-  expect(await verifyLmdb(directory, { accepts: false })).toMatchObject({ stored: "current", rows: 1, findings: [] });
 });

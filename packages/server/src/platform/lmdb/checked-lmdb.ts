@@ -9,7 +9,7 @@ import type { RawFile } from "../../storage/backend/raw-file.js";
 import { type BlockDatabase, openBlocks } from "../../storage/blocks/block-database.js";
 import { blockTableNames } from "../../storage/blocks/root.js";
 import type { ScrubFinding } from "../../storage/blocks/scrub.js";
-import { CheckedDatabase, type CheckedDatabaseOptions, openChecked } from "../../storage/checksums/checked-database.js";
+import { type Format1Options, format1Database, openFormat1, storeDigests } from "../../storage/checksums/format-1.js";
 import { type Finding, keyTable, type VerifiedTables, verifyTables } from "../../storage/checksums/verify-tables.js";
 import { nodeDigest } from "../encoding/digest.js";
 import { nodeCodec } from "../encoding/lz4.js";
@@ -24,8 +24,9 @@ const findingsMax = 1000;
 
 /** Rejects with `DatabaseDamagedError`, and as `openLmdbDatabase`. */
 export async function openCheckedLmdb(directory: string, options?: DatabaseOptions): Promise<Database> {
-  const raw = await openRaw(directory, { ...options, format: options?.format ?? 2 });
-  return raw.format === 1 ? openChecked(raw, checkOptions(directory)) : openFormat2(raw, directory, options);
+  const raw = await openRaw(directory, { ...options, format: 2 });
+  if (raw.format === 2) return openFormat2(raw, directory, options);
+  return openFormat1(raw, checkOptions(directory, { isReadOnly: options?.isReadOnly === true }));
 }
 
 /** The plain reader knows one layout of the file. On other machines even reading needs permission to write. */
@@ -76,7 +77,7 @@ async function openVerified(
   directory: string,
   { accepts, isReadOnly }: { readonly accepts: boolean; readonly isReadOnly: boolean },
 ): Promise<{ readonly database: Database; readonly report: VerifyReport }> {
-  const options = checkOptions(directory);
+  const options = checkOptions(directory, { isReadOnly });
   const raw = await openRaw(directory, { mustExist: true, isThorough: true, format: 2, isReadOnly });
   const blocks = raw.format === 2 ? await openFormat2(raw, directory) : undefined;
   try {
@@ -87,9 +88,9 @@ async function openVerified(
       const { row } = finding;
       return { ...finding, record: row?.table === keyTable ? raw.get(keyTable, row.key)?.slice() : undefined };
     });
-    const database = new CheckedDatabase(raw, verified, options);
+    const database = format1Database(raw, verified.digests, options);
     const isAccepted = accepts && findings.length > 0 && findings.every(({ isReadable }) => isReadable);
-    if (isAccepted) await database.commit([]);
+    if (isAccepted) await storeDigests(raw, verified.digests);
     const rows = verified.digests.reduce((sum, digest) => sum + digest.rows, 0);
     return { database, report: { path: options.path, rows, stored: verified.stored, findings, isAccepted } };
   } catch (error) {
@@ -125,6 +126,6 @@ async function verifyBlocks(
   return { path, rows, stored: "current", findings, isAccepted };
 }
 
-function checkOptions(directory: string): CheckedDatabaseOptions {
-  return { path: join(directory, dataFile), crc32c: nodeDigest.crc32c, pause: () => setImmediate() };
+function checkOptions(directory: string, { isReadOnly }: { readonly isReadOnly: boolean }): Format1Options {
+  return { path: join(directory, dataFile), crc32c: nodeDigest.crc32c, pause: () => setImmediate(), isReadOnly };
 }

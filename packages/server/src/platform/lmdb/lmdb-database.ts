@@ -104,6 +104,8 @@ let closing: Promise<unknown> = Promise.resolve();
 export type RawLmdb = StampedDatabase & BlockMap & { readonly format: DataFormat };
 
 export interface LmdbOptions extends DatabaseOptions {
+  /** The tables that a new file gets; an existing one keeps its own. */
+  readonly format?: DataFormat;
   /** Check the first page of every large value, whatever the size of the file. */
   readonly isThorough?: boolean;
 }

@@ -17,6 +17,7 @@ import { configFromFlags } from "../../config/load-config.js";
 import type { MemberConfig } from "../../config/member-config.js";
 import type { DataFormat } from "../../database.js";
 import { createNodeEnv, damagePorts } from "../../platform/env.js";
+import { rewriteInFormat1 } from "../../platform/lmdb/testing/format-1.js";
 import { BufferedBackend } from "../../storage/backend/buffered-backend.js";
 import { switchDatabase } from "../../storage/backend/directory.js";
 import { writeOwner } from "../../storage/backend/owner.js";
@@ -94,7 +95,7 @@ export async function writeDirectory(
   await wal.save(state, entries.slice(secondWriteFrom - 1));
   if (log.isRestored) await wal.saveSnapshot({ index: founders.length, term: 1, confState });
   await wal.close();
-  const database = await env.openDatabase(`${member}/lmdb-1`, { format });
+  const database = await env.openDatabase(`${member}/lmdb-1`);
   await writeOwner(database, metadata);
   const backend = new BufferedBackend({ ...env, database, onFailure: () => {} });
   const { voters = [1n], learners = [] } = log;
@@ -109,7 +110,8 @@ export async function writeDirectory(
     if (entry.index % commitEntries === 0) await backend.flush();
   }
   await backend.close();
-  await switchDatabase(env.disk, member, `${member}/lmdb-1`, format);
+  await switchDatabase(env.disk, member, `${member}/lmdb-1`);
+  if (format === 1) await rewriteInFormat1(`${member}/lmdb-1`);
   return dataDir;
 }
 

@@ -195,9 +195,8 @@ export class BufferedBackend implements Backend {
 
   /** As `throttleDeletions`, but returns how many records may be deleted now. */
   deletionsAllowed(): number {
-    const { format } = this.#database;
     const { sizeBytes, fileBytes = sizeBytes } = this.#size;
-    const space = { format, fileBytes, freeBytes: this.#database.diskFreeBytes() };
+    const space = { fileBytes, freeBytes: this.#database.diskFreeBytes() };
     const allowed = (): number => Math.min(this.#deletions.left(this.#current), deletionsThatFit(this.#current, space));
     if (allowed() === 0 && this.#current.deletedRecords > 0) this.#startCommit();
     return allowed();

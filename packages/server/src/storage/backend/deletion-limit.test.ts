@@ -82,11 +82,10 @@ test.each([
   ["a disk that is nearly full", { freeMiB: 23 }, 144],
   ["the same after 100 deletions", { freeMiB: 23, deletedRecords: 100 }, 44],
   ["the same with writers", { freeMiB: 23, puts: 1000 }, 2000],
-  ["format 1", { freeMiB: 23, puts: 5000, format: 1 }, 2304],
   ["the least room", { freeMiB: 5 }, 1],
   ["no room", { freeMiB: 4.9, puts: 1000 }, 0],
-])("deletions that fit: %s", (_, { freeMiB, fileMiB = 80, deletedRecords = 0, puts = 0, format = 2 }, expected) => {
+])("deletions that fit: %s", (_, { freeMiB, fileMiB = 80, deletedRecords = 0, puts = 0 }, expected) => {
   const generation = { deletedRecords, operations: puts + deletedRecords, size: 0 };
-  const space = { format, fileBytes: fileMiB * 2 ** 20, freeBytes: freeMiB && freeMiB * 2 ** 20 };
+  const space = { fileBytes: fileMiB * 2 ** 20, freeBytes: freeMiB && freeMiB * 2 ** 20 };
   expect(deletionsThatFit(generation, space)).toBe(expected);
 });

@@ -5,7 +5,6 @@
  * On a disk that is nearly full, what is rewritten must also fit.
  */
 
-import type { DataFormat } from "../../database.js";
 import { compactionFreeBytesMin, roomForDeletions } from "./commit-room.js";
 import type { Generation } from "./generation.js";
 
@@ -13,8 +12,6 @@ import type { Generation } from "./generation.js";
 const rewrittenBytesMax = 64 << 10;
 /** What a deleted record counts towards the bytes of a commit. */
 const deletionBytes = rewrittenBytesMax / 32;
-/** In data format 1 each deletion can change a page. */
-const pageBytes = 4096;
 const firstLimit = 200;
 /**
  * A commit may take longer as long as the buffer behind it fills only to this share. Each commit of a large file has a
@@ -89,23 +86,21 @@ export class DeletionLimit {
 }
 
 interface DatabaseSpace {
-  readonly format: DataFormat | undefined;
   readonly fileBytes: number;
   readonly freeBytes: number | undefined;
 }
 
 /**
- * How many more records the generation may delete, as far as the disk goes. In data format 2 a compaction may still keep up with
+ * How many more records the generation may delete, as far as the disk goes. A compaction may still keep up with
  * the writers, whose old rows would otherwise fill the disk: the commit then rewrites only the blocks that fit.
  */
 export function deletionsThatFit(
   { deletedRecords, operations, size }: Pick<Generation, "deletedRecords" | "operations" | "size">,
-  { format, fileBytes, freeBytes }: DatabaseSpace,
+  { fileBytes, freeBytes }: DatabaseSpace,
 ): number {
   if (freeBytes !== undefined && freeBytes < compactionFreeBytesMin) return 0;
   const roomBytes = roomForDeletions(freeBytes, size);
   if (roomBytes >= fileBytes) return Number.POSITIVE_INFINITY;
-  const limit =
-    format === 1 ? roomBytes / pageBytes : Math.max(roomBytes / rewrittenBytesMax, 2 * (operations - deletedRecords));
+  const limit = Math.max(roomBytes / rewrittenBytesMax, 2 * (operations - deletedRecords));
   return Math.max(0, Math.max(1, Math.floor(limit)) - deletedRecords);
 }

@@ -66,7 +66,6 @@ class Place {
       scanSizes: pinned.scanSizes,
       isCold: () => pinned.isCold?.() === true,
       fetch: (table, key, wanted) => pinned.fetch?.(table, key, wanted),
-      startCheck: (table) => pinned.startCheck?.(table),
       release: () => {
         pinned.release();
         this.#pins--;

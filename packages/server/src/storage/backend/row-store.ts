@@ -1,24 +1,18 @@
 /**
- * The store of rows, as the write buffer and the live database use it. `Env.openDatabase` returns the released port,
- * `Database`, in which most abilities are optional; `rowStoreOf` is the one place that says what their absence means.
+ * The store of rows, as the write buffer and the live database use it. A `Database` in memory or of data format 1
+ * lacks some abilities; `rowStoreOf` is the one place that says what their absence means.
  */
 
 import type { Database } from "../../database.js";
 
 /** Its members are described at `Database`. */
-export interface RowStore extends Required<Omit<Database, "format" | "integrity" | "leaves" | "stage">> {
-  // In a user's project without `exactOptionalPropertyTypes`, `Required` would remove `undefined` from these two.
-  readonly format: Database["format"];
-  readonly stage: Database["stage"];
+export interface RowStore extends Required<Omit<Database, "format" | "integrity" | "leaves">> {
   damaged(finding: string): Error;
 }
 
 export function rowStoreOf(database: Database): RowStore {
   return {
     keySizeMax: database.keySizeMax,
-    get format() {
-      return database.format;
-    },
     get stage() {
       return database.stage?.bind(database);
     },

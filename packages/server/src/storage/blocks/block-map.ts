@@ -11,7 +11,7 @@ import type { ScrubReport } from "./scrub.js";
 import type { WriteOptions } from "./tree-writer.js";
 
 export interface BlockMap extends BlockReads, Partial<BlockFile> {
-  /** Rows have the same limit as in data format 1, so that a migration moves none to the table `overflow`. */
+  /** Rows have the same limit as in data format 1, so that a conversion moves none to the table `overflow`. */
   readonly keySizeMax: number;
   scan(table: number, lo: Uint8Array, hi: Uint8Array | undefined, visit: DatabaseRowVisitor): void;
   /** Carries out one durable transaction. Reads may see it early, and do see it after `refresh`. */

@@ -1,5 +1,5 @@
 /**
- * Reads every row of a database that was just opened, computes the checksums, and compares them with the digests that
+ * Reads every row of a database of data format 1 that was just opened, computes the checksums, and compares them with the digests that
  * the last commit stored.
  *
  * Releases without checksums write to a database and leave its digests as they are. The digests therefore carry the id
@@ -8,11 +8,10 @@
  */
 
 import { emptyBytes } from "@etcd-ts/api";
+import { revisionKeySize, tombstoneKeySize } from "@etcd-ts/store/rows";
 import { checksumsTable, type Database, type DatabaseRowVisitor, tableNames } from "../../database.js";
 import type { Digest } from "../../env.js";
 import { describeRow, isStructureError } from "./damage.js";
-import { RecordChecksums } from "./record-checksums.js";
-import { HashedChecksums, type RowChecksums } from "./row-checksums.js";
 import { decodeDigests, describeDifference, digestsKey, type StoredDigests, TableDigest } from "./table-digest.js";
 
 /** A database that has the table `checksums` and numbers its commits. */
@@ -38,7 +37,6 @@ export interface Finding {
 
 export interface VerifiedTables {
   /** By table number; of the rows as they were read. */
-  readonly checksums: readonly RowChecksums[];
   readonly digests: readonly TableDigest[];
   /** What the rows could be compared with. */
   readonly stored: "current" | "outdated" | "none";
@@ -49,19 +47,17 @@ export const keyTable: number = tableNames.indexOf("key");
 const metaTable = tableNames.indexOf("meta");
 
 /** Work between two pauses, where a row counts 1 and so does each KiB: about 3 ms. */
-export const unitsPerSlice = 4000;
+const unitsPerSlice = 4000;
 
 export async function verifyTables(database: StampedDatabase, ports: VerifyPorts): Promise<VerifiedTables> {
-  const checksums = tableNames.map((_, table) => (table === keyTable ? new RecordChecksums() : new HashedChecksums()));
   const digests = tableNames.map(() => new TableDigest());
   const faults: (string | undefined)[] = [];
-  for (const [table, rows] of checksums.entries()) {
-    const digest = digests[table] as TableDigest;
+  for (const [table, digest] of digests.entries()) {
     faults[table] = await readTable(database, table, ports, (key, value) => {
       const keyChecksum = ports.crc32c(0, key);
       const checksum = ports.crc32c(keyChecksum, value) | 0;
       digest.add(keyChecksum, checksum);
-      return rows.load(key, checksum);
+      return table !== keyTable || isRevisionKey(key);
     });
   }
   const findings: Finding[] = [];
@@ -78,7 +74,13 @@ export async function verifyTables(database: StampedDatabase, ports: VerifyPorts
       findings.push(await locate(database, table, { found, expected }, ports));
     }
   }
-  return { checksums, digests, findings, stored: written === undefined ? "none" : isCurrent ? "current" : "outdated" };
+  return { digests, findings, stored: written === undefined ? "none" : isCurrent ? "current" : "outdated" };
+}
+
+/** A main revision, `_` and a sub revision, followed by `t` for a tombstone. */
+function isRevisionKey(key: Uint8Array): boolean {
+  const isTombstone = key.length === tombstoneKeySize && key[revisionKeySize] === "t".charCodeAt(0);
+  return (isTombstone || key.length === revisionKeySize) && key[8] === "_".charCodeAt(0);
 }
 
 function readDigests(database: Database): ReturnType<typeof decodeDigests> | undefined {

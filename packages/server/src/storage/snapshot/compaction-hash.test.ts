@@ -23,7 +23,7 @@ async function twins(fileSpace = undefined) {
     onFailure: expect.unreachable,
   });
   const [inline, mvcc] = [mvccOver(new MemoryBackend()), mvccOver(backend)];
-  const readers = new Readers({ clock, fileSpace });
+  const readers = new Readers({ clock, fileSpace: fileSpace ?? (() => undefined) });
   const logger = { log: (_level, message) => logged.push(message) };
   mvcc.hashRunner = { wantsHash: () => true, run: (hash) => hashCompaction({ clock, logger, readers, backend }, hash) };
   let index = 0;

@@ -21,18 +21,11 @@ export async function pinCompared(
   const pinned = await pin();
   let isCompared = false;
   const startCheck = (table: number): TableCheck | undefined => {
-    const checksums = pinned.startCheck?.(table);
-    if (table !== keyTable || isCompared) return checksums;
+    if (table !== keyTable || isCompared) return undefined;
     isCompared = true;
     return {
-      add: (key, value) => {
-        checksums?.add(key, value);
-        rows.add(readMain(key), readSub(key), isTombstoneKey(key), value);
-      },
-      finish: () => {
-        checksums?.finish();
-        rows.finish();
-      },
+      add: (key, value) => rows.add(readMain(key), readSub(key), isTombstoneKey(key), value),
+      finish: () => rows.finish(),
     };
   };
   return {

@@ -5,7 +5,6 @@
  * Source: etcd server/storage/backend/backend.go defrag (which stops the world instead).
  */
 
-import type { DataFormat } from "../../database.js";
 import type { Env } from "../../env.js";
 import { Slices } from "../../scheduler/slices.js";
 import { currentDatabase, nextDatabase, switchDatabase } from "../backend/directory.js";
@@ -16,9 +15,6 @@ import { DiskSpace, reserveBytesMin, type SpaceClaim } from "../disk-space.js";
 export class DefragmentationAbortedError extends Error {
   override readonly name = "DefragmentationAbortedError";
 }
-
-/** A copy in a newer format is given up when less is free on the disk: the member needs room for a WAL segment. */
-export const migrationReserveBytes: number = 80 << 20;
 
 type DefragmentationEnv = Pick<Env, "clock" | "disk" | "logger" | "openDatabase">;
 
@@ -59,8 +55,8 @@ export class Defragmentation {
    * that one. Rejects with `DiskError`, `NoRoomError` or `DefragmentationAbortedError`; the live database then serves on
    * as it was.
    */
-  run(live: LiveDatabase, format: DataFormat = 2): Promise<void> {
-    this.#running ??= this.#run(live, format).finally(() => {
+  run(live: LiveDatabase): Promise<void> {
+    this.#running ??= this.#run(live).finally(() => {
       this.#running = undefined;
       this.#abortReason = undefined;
     });
@@ -80,25 +76,24 @@ export class Defragmentation {
     await this.#cleaning;
   }
 
-  async #run(live: LiveDatabase, format: DataFormat): Promise<void> {
+  async #run(live: LiveDatabase): Promise<void> {
     // A slow reader of the last file must not hold this up.
     if (this.#pinnedCount === 0) await this.#cleaning;
-    const isMigration = live.format === 1 && format !== 1;
-    const claim = this.#space.claim({ reserveBytes: isMigration ? migrationReserveBytes : undefined });
+    const claim = this.#space.claim();
     try {
       claim.check();
-      await this.#move(live, format, claim);
+      await this.#move(live, claim);
     } finally {
       claim.release();
     }
   }
 
-  async #move(live: LiveDatabase, format: DataFormat, claim: SpaceClaim): Promise<void> {
+  async #move(live: LiveDatabase, claim: SpaceClaim): Promise<void> {
     const { clock, disk, openDatabase } = this.#env;
     const previous = await currentDatabase(disk, this.#member);
     const directory = await nextDatabase(disk, this.#member);
     await disk.makeDirectory(directory);
-    const copy = await openDatabase(directory, { format }).catch(async (error: unknown) => {
+    const copy = await openDatabase(directory).catch(async (error: unknown) => {
       await disk.remove(directory);
       throw error;
     });
@@ -115,7 +110,7 @@ export class Defragmentation {
         switchOver: () =>
           this.moveRecord(directory, () => {
             isSwitching = true;
-            return switchDatabase(disk, this.#member, directory, format);
+            return switchDatabase(disk, this.#member, directory);
           }),
       });
     } catch (error) {

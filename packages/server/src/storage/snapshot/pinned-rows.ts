@@ -2,7 +2,7 @@
  * The buckets of a pinned database as rows in order, the way etcd's own database has them: rows whose key was too long
  * for a table of ours stand in their bucket again.
  *
- * Each table is checked against its digest as it is read: the visit of a damaged one throws before it ends.
+ * Rows are checked as they are read: the visit of a damaged table throws before it ends.
  *
  * Rows are read in chunks of bounded size, so that whoever pulls them may stop for any time between two of them.
  */
@@ -29,20 +29,13 @@ export class PinnedRows {
   constructor(pinned: PinnedDatabase) {
     this.#pinned = pinned;
     this.#readAhead = new ReadAhead(pinned);
-    const check = pinned.startCheck?.(overflowTable);
-    const overflow: Row[] = [];
     pinned.scan(overflowTable, emptyBytes, undefined, (hashed, stored) => {
-      check?.add(hashed, stored);
-      overflow.push([hashed.slice(), stored.slice()]);
-      return true;
-    });
-    check?.finish();
-    for (const [hashed, stored] of overflow) {
-      const { table, key, value } = decodeLongRow(hashed, stored);
+      const { table, key, value } = decodeLongRow(hashed.slice(), stored.slice());
       const rows = this.#longRows.get(table) ?? [];
       rows.push([key, value]);
       this.#longRows.set(table, rows);
-    }
+      return true;
+    });
     for (const rows of this.#longRows.values()) rows.sort(([left], [right]) => compareBytes(left, right));
   }
 

@@ -81,6 +81,7 @@ async function* once(...chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Arra
 function maker(backend: BufferedBackend): ImageMaker {
   const counts = new MemberMetrics({ extensive: false });
   return new ImageMaker({
+    fileSpace: () => undefined,
     clock: env.clock,
     digest: env.digest,
     counts,

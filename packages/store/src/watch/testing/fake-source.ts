@@ -36,6 +36,20 @@ export class FakeSource implements WatchSource {
     return this.#current;
   }
 
+  intactRevision(): number {
+    return this.#compacted;
+  }
+
+  selectRows(): undefined {}
+
+  isCold(): boolean {
+    return false;
+  }
+
+  fetch(): void {}
+
+  fetchRecords(): void {}
+
   compactRevision(): number {
     return this.#compacted;
   }
