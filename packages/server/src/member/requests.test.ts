@@ -8,7 +8,8 @@ import type { Refusal } from "../refusal.js";
 import { Scheduler, type WorkQueue } from "../scheduler/scheduler.js";
 import type { WriteQueue } from "../scheduler/write-queue.js";
 import type { Caller, RequestContext } from "./request-context.js";
-import { type RequestPorts, Requests } from "./requests.js";
+import type { RequestPorts } from "./request-ports.js";
+import { Requests } from "./requests.js";
 import { noAuth } from "./testing/no-auth.js";
 import { unseen } from "./testing/unseen.js";
 

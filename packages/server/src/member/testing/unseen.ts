@@ -2,7 +2,7 @@ import type { Clock } from "../../env.js";
 import { MemberMetrics } from "../../metrics/member-metrics.js";
 import { ReadTimes } from "../../metrics/read-times.js";
 import { WriteQueue } from "../../scheduler/write-queue.js";
-import type { RequestPorts } from "../requests.js";
+import type { RequestPorts } from "../request-ports.js";
 
 /** For requests whose times nobody looks at. */
 export function unseen(clock: Clock): Pick<RequestPorts, "appliedAtMs" | "slow" | "times" | "writes" | "applyMs"> {
