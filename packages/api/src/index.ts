@@ -14,6 +14,7 @@ export type { FieldDescriptor } from "./descriptor.js";
 export {
   type Alarm,
   type AutoMembershipView,
+  advertisedUrlsMax,
   alarmsIn,
   type BackupView,
   type ClusterMember,
@@ -41,7 +42,6 @@ export {
   absenceHeader,
   absenceOf,
   heldAtStart,
-  isAtLearnerLimit,
   isCertificateRefused,
   isWaiting,
   peerUrlTaken,

@@ -115,7 +115,7 @@ export interface SimOptions {
   readonly walBytesMax: number;
   /** Whether snapshots travel as streams, and not as the bbolt images that Go members take. */
   readonly rowStreams: boolean;
-  /** Whether those streams may hold whole leaves, and not only the rows that release 1.0.0 takes. */
+  /** Whether those streams may hold whole leaves, and not only rows. */
   readonly leafStreams: boolean;
   /** Whether compactions are hashed from held roots, as those of a large database are. */
   readonly detachedHashes: boolean;

@@ -1,4 +1,4 @@
-/** Makes members negotiate snapshots and repairs as release 1.0.0 does, which takes rows but no whole leaves. */
+/** Makes members negotiate snapshots and repairs as streams of rows, which otherwise only members with `--memory` send. */
 
 import type { Network, ServedRequest } from "@etcd-ts/server/internal";
 

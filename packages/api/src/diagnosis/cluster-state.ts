@@ -54,7 +54,7 @@ export interface MemberView {
   readonly repair?: RepairState | undefined;
   /** Absent unless it is a learner that runs with `--replica`. */
   readonly replica?: ReplicaView | undefined;
-  /** Absent in Go etcd and in releases before 1.3. */
+  /** Absent in Go etcd. */
   readonly preference?: PreferenceView | undefined;
   /** Absent unless it takes backups. */
   readonly backup?: BackupView | undefined;
@@ -138,14 +138,14 @@ export interface AutoMembershipView {
   readonly clusterSize: number;
   /** On the leader: why the next step is held back, as a sentence that names nobody. */
   readonly waitingFor?: string | undefined;
-  /** The same for programs. Absent in releases before 1.4. */
+  /** The same for programs. */
   readonly waitingCode?: "learner-limit" | "other" | undefined;
   /** The latest steps that this member has taken since it started, oldest first. */
   readonly steps: readonly MembershipStep[];
   /** How many founders `--join` stands for. Earlier releases give neither this nor `rivals`. */
   readonly founderCount?: number | undefined;
   readonly rivals?: readonly Rival[] | undefined;
-  /** Absent in releases before 1.2. A follower asks only the founders. */
+  /** A follower asks only the founders. */
   readonly mismatches?: readonly JoinMismatch[] | undefined;
   /** It has a new peer URL, which the member list does not have yet. */
   readonly isMoving?: boolean | undefined;
@@ -164,7 +164,7 @@ export interface Rival {
    * the reporting member's id. `held`: it has a member's files at another URL, and takes no part.
    */
   readonly kind: "other-cluster" | "split" | "duplicate" | "held";
-  /** It waits, and serves no client. Release 1.0.0 does not say so. */
+  /** It waits, and serves no client. */
   readonly isHeld?: boolean | undefined;
   readonly memberId: string;
   readonly clusterId: string;
@@ -202,7 +202,7 @@ export type RepairState = "waiting" | "copying" | "unsupported" | "no-healthy-pe
 export type Probe =
   /** A Go member responds at its peer port, but gives no view. */
   | { readonly kind: "responded"; readonly view?: MemberView | undefined; readonly error?: undefined }
-  /** `code` is an `AbsenceCode`. Read it with `absenceOf`, since releases before 1.4 give none. */
+  /** `code` is an `AbsenceCode`. Read it with `absenceOf`, since a later release may send another. */
   | {
       readonly kind: "failed";
       readonly view?: undefined;
@@ -283,3 +283,6 @@ export function alarmsIn(errors: readonly string[]): readonly Alarm[] {
     return kind === undefined ? [] : [{ kind, memberId: /memberID:\s*(\d+)/.exec(text)?.[1] ?? "0" }];
   });
 }
+
+/** A survey tries at most so many of the URLs that members advertise. Clusters have up to nine members, with one or two each. */
+export const advertisedUrlsMax: number = 64;

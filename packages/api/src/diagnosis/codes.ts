@@ -1,9 +1,9 @@
 /**
  * The codes with which a process says why it takes no part in the cluster, or why its leader adds no member. The diagnosis
- * decides by them. Releases before 1.4 send only sentences, and this is the one place that reads those.
+ * decides by them.
  */
 
-import type { AutoMembershipView, ReportedMember } from "./cluster-state.js";
+import type { ReportedMember } from "./cluster-state.js";
 
 /**
  * - `waiting-to-join`: it runs with `--join`, and has no usable data.
@@ -16,28 +16,22 @@ export type AbsenceCode = "waiting-to-join" | "old-log" | "identity-in-doubt" | 
 /** A peer port without a member sends the code in this header of its 503 responses. */
 export const absenceHeader = "x-etcd-ts-absence";
 
-// Earlier releases of `etcdctl doctor` recognise these sentences, so they must not change. None of them names anything.
+// None of these sentences names anything, so a redacted report may have them.
 export const waitingToJoin = "it runs without usable data, and waits to found or join a cluster";
 export const waitingOnOldLog: string = `${waitingToJoin} (its --wal-dir has an old log, so it does not restore)`;
 export const heldAtStart = "it takes no part in the cluster, because its identity is in doubt";
 export const peerUrlTaken = "another member responds at its peer URL";
 
-/** The longer of two sentences with one beginning comes first. */
-const sentences: readonly (readonly [AbsenceCode, string])[] = [
-  ["old-log", waitingOnOldLog],
-  ["waiting-to-join", waitingToJoin],
-  ["identity-in-doubt", heldAtStart],
-  ["peer-url-taken", peerUrlTaken],
-];
+const absenceCodes: readonly AbsenceCode[] = ["waiting-to-join", "old-log", "identity-in-doubt", "peer-url-taken"];
 
 interface Absence {
   readonly code?: string | undefined;
   readonly error?: string | undefined;
 }
 
-/** The code that was sent. Without one that this release knows, it is the code of the sentence. */
-export function absenceOf({ code, error = "" }: Absence): AbsenceCode | undefined {
-  return (sentences.find(([known]) => known === code) ?? sentences.find(([, text]) => error.startsWith(text)))?.[0];
+/** The code that was sent, if this release knows it. */
+export function absenceOf({ code }: Absence): AbsenceCode | undefined {
+  return absenceCodes.find((known) => known === code);
 }
 
 export function waitsToJoin(absence: Absence): boolean {
@@ -53,9 +47,4 @@ export function isWaiting({ probe }: ReportedMember): boolean {
 /** The words are those of OpenSSL and of Go's TLS, which etcdctl and `etcd console` print for their own failed handshake. */
 export function isCertificateRefused({ error = "" }: Absence): boolean {
   return /x509: |remote error: tls: |alert (unknown ca|[a-z ]*certificate)/.test(error);
-}
-
-/** Whether the leader adds no member because learners take all places. */
-export function isAtLearnerLimit({ waitingCode, waitingFor = "" }: AutoMembershipView): boolean {
-  return waitingCode === undefined ? waitingFor.includes("--max-learners") : waitingCode === "learner-limit";
 }

@@ -263,7 +263,10 @@ test("backups: lag counts on the leader, a failed scheduled backup on any member
   expect(withViews({ backup: { kind: "scheduled", isFailing: true } }, {})).toBe("backupFailing");
 });
 
-const wiped = (id: string): ReportedMember => ({ ...listed(id), probe: { kind: "failed", error: waitingToJoin } });
+const wiped = (id: string): ReportedMember => ({
+  ...listed(id),
+  probe: { kind: "failed", error: waitingToJoin, code: "waiting-to-join" },
+});
 const joined = { autoMembership: { clusterSize: 3, steps: [] } };
 
 function adviceFor(...members: readonly ReportedMember[]): readonly string[] {

@@ -6,7 +6,7 @@ const all = ["1", "2", "3", "4"];
 const voters = { memberIds: ["1", "2", "3"] };
 const down = (id, error = "") => ({
   ...{ id, name: `m${id}`, peerUrls: [`http://p${id}`], clientUrls: [`http://c${id}`], isLearner: id === "4" },
-  probe: { kind: "failed", error },
+  probe: { kind: "failed", error, code: error === peerUrlTaken ? "peer-url-taken" : undefined },
 });
 
 /** Member 4 is a replica. */

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { checkAvailability } from "./availability.js";
 import { checkCertificates } from "./resources.js";
 
-const wiped = { kind: "failed", error: waitingToJoin };
+const wiped = { kind: "failed", error: waitingToJoin, code: "waiting-to-join" };
 
 function resultsFor(probes, given = [], voterCount = probes.length) {
   const members = probes.map((probe, index) => ({
@@ -39,7 +39,9 @@ const running = (id, leader, connected, clusterSize) => ({
 test("doctor says which members wait, and which have another size", () => {
   const lost = resultsFor([running("1", "0", [], 3), wiped, wiped]);
   expect(lost).toMatch(/quorum cannot return.*m2 does not take part: it runs without usable data/);
-  expect(resultsFor([], [{ endpoint: "peer", error: waitingToJoin }])).toMatch(/Start all founders.*their client URLs/);
+  expect(resultsFor([], [{ endpoint: "peer", error: waitingToJoin, code: "waiting-to-join" }])).toMatch(
+    /Start all founders.*their client URLs/,
+  );
   expect(resultsFor([running("1", "1", ["2"], 3), running("2", "1", ["1"], 3), wiped])).toContain("needs no restart");
   const sizes = resultsFor([running("1", "1", ["2"], 1), running("2", "1", ["1"], 2)]);
   expect(sizes).toMatch(/"warning"[^}]*the largest counts: m1 has 1, m2 has 2/);
@@ -63,9 +65,6 @@ test("doctor advises no restart or recovery of a majority that is silent because
 test.each([
   ["There is no place.", "learner-limit", ["member remove 3"]],
   ["A new member waits, whatever --max-learners is.", "other", null],
-  // Releases before 1.4 give no code.
-  ["Learners take all places that --max-learners allows.", undefined, ["member remove 3"]],
-  ["A new member waits for the current learner.", undefined, null],
 ])(
   "doctor advises removing only a silent learner that blocks a new member: %s",
   (waitingFor, waitingCode, commands) => {

@@ -9,7 +9,6 @@ import {
   formatId,
   formerLearners,
   hasRemedy,
-  isAtLearnerLimit,
   isCertificateRefused,
   isSevere,
   isUp,
@@ -184,7 +183,7 @@ function checkSize(context: RemedyContext): readonly CheckResult[] {
       voters === size && isAgreed ? "ok" : "warning",
       waiting ? `${message} The next step waits: ${waiting}` : message,
       ...(voters < size ? admissionSteps(context) : []),
-      ...(automatic.some(isAtLearnerLimit) ? learnerRemovalSteps(context) : []),
+      ...(automatic.some(({ waitingCode }) => waitingCode === "learner-limit") ? learnerRemovalSteps(context) : []),
     ),
   ];
 }

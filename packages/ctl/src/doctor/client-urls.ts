@@ -1,10 +1,10 @@
 /** Where the members' advertised client URLs lead from here. One that does not respond is no fault, since it may be behind NAT. */
 
-import { formatId, nameOf, type ReportedMember } from "@etcd-ts/api";
+import { advertisedUrlsMax, formatId, nameOf, type ReportedMember } from "@etcd-ts/api";
 import type { Connected } from "../context.js";
 import { httpUrlOf, probeEndpoint } from "./endpoint-probe.js";
 import { type CheckResult, result } from "./result.js";
-import { advertisedUrlsMax, type Survey } from "./survey.js";
+import type { Survey } from "./survey.js";
 
 /** By advertised URL: the ID of the member that has responded there. */
 export type Destinations = ReadonlyMap<string, string>;

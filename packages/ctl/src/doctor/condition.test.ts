@@ -96,12 +96,12 @@ test("different versions are named", () => {
 });
 
 test("builds of etcd-ts are compared among the members that report one", () => {
-  const built = (name, commit) => member(name, "3.7.5", { version: "1.0.0", commit });
+  const built = (name, commit) => member(name, "3.7.5", { version: "1.5.0", commit });
   expect(checkVersions([built("a", "abc"), built("b", "abc"), member("go")])).toMatchObject([
-    { severity: "ok", message: "The members that respond run etcd-ts 1.0.0 (abc) and 3.7.5." },
+    { severity: "ok", message: "The members that respond run etcd-ts 1.5.0 (abc) and 3.7.5." },
   ]);
   expect(checkVersions([built("a", "abc"), built("b", "def")])).toMatchObject([
-    { severity: "warning", message: expect.stringContaining("a etcd-ts 1.0.0 (abc), b etcd-ts 1.0.0 (def)") },
+    { severity: "warning", message: expect.stringContaining("a etcd-ts 1.5.0 (abc), b etcd-ts 1.5.0 (def)") },
   ]);
 });
 
@@ -131,24 +131,14 @@ test.each(["continuous", "scheduled"])("a %s backup is not healthy before its fi
 });
 
 test.each([
-  ["1.0.0", "continuous", "1", "warning"],
-  ["1.0.0", "scheduled", "2", "warning"],
-  ["1.0.0", "continuous", "2", "ok"],
-  ["1.1.0", "continuous", "1", "warning"],
-  ["1.1.1-dev", "scheduled", "2", "warning"],
-  ["1.1.0", "continuous", "2", "ok"],
-  ["1.2.0-dev", "continuous", "1", "ok"],
-  ["1.10.0", "continuous", "1", "ok"],
-])("a member of %s with a %s backup, while member %s leads: %s", (version, kind, leader, severity) => {
-  const members = [member("m1", "3.7.5", { version }), member("m2", "3.7.5", { version: "1.2.0" })];
-  Object.assign(members[0].probe.view, { leader, backup: { kind } });
-  Object.assign(members[1].probe.view, { leader, id: "2", backup: { kind: "continuous" } });
-  const metrics = `etcd_ts_backup_last_success_timestamp_seconds ${now}\n`;
-  const context = { state: { members, alarms: [] }, words: diagnosisWords, revision: 5 };
-  const measured = members.map((each) => ({ member: each, metrics, arguments: [] }));
-  expect(checkMetrics(measured, context, now * 1000).filter(({ check }) => check === "backup")).toMatchObject([
-    { severity },
-  ]);
+  ["1.0.0", true],
+  ["1.3.1-dev", true],
+  ["1.4.0", false],
+  ["1.10.0", false],
+  ["2.1.0", false],
+])("a member of release %s is too old: %s", (version, isTooOld) => {
+  const [{ severity, message }] = checkVersions([member("m1", "3.7.5", { version, commit: "abc" })]);
+  expect([severity, /too old.*m1/.test(message)]).toEqual([isTooOld ? "warning" : "ok", isTooOld]);
 });
 
 test.each([

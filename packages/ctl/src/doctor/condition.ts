@@ -42,7 +42,7 @@ export function checkMetrics(all: readonly Measured[], context: RemedyContext, n
     disk: checkDisk(all, context),
     quota: checkQuota(deciding, context),
     compaction: checkCompaction(deciding, context, nowMs),
-    backup: checkBackup(all, context.state.members, nowMs),
+    backup: checkBackup(all, nowMs),
   };
   const unmeasured = context.state.members
     .filter((member) => member.probe.kind === "responded" && !all.some((each) => each.member === member))
@@ -134,11 +134,7 @@ function checkCompaction(all: readonly Measured[], context: RemedyContext, nowMs
   return [result("compaction", "warning", `${history} and ${since}. It grows until the quota is reached.`, step)];
 }
 
-function checkBackup(
-  all: readonly Measured[],
-  members: readonly ReportedMember[],
-  nowMs: number,
-): readonly CheckResult[] {
+function checkBackup(all: readonly Measured[], nowMs: number): readonly CheckResult[] {
   const highest = (name: string): number => Math.max(0, ...all.map(({ metrics }) => gauge(metrics, name) ?? 0));
   const writers = all.filter(({ member }) => takesBackups(member));
   // Another member's failures are from the time when it was the leader.
@@ -177,30 +173,13 @@ function checkBackup(
   if (lastMs > 0) {
     const message = `The last backup is ${wholeSeconds(nowMs - lastMs)} old.`;
     if (nowMs - lastMs > backupAgeMsMax) return [result("backup", "warning", message, step)];
-    const unchecked = members.filter(ignoresCurrentHistory).map(warnOfUncheckedHistory);
-    return unchecked.length > 0 ? unchecked : [result("backup", "ok", message)];
+    return [result("backup", "ok", message)];
   }
   if (writers.length > 0) {
     const names = writers.map(({ member }) => nameOf(member)).join(", ");
     return [result("backup", "warning", `The first backup since the start of ${names} is not finished.`, step)];
   }
   return [result("backup", "unknown", "No member reports a backup. Those that other programs take are not seen here.")];
-}
-
-/**
- * Release 1.0 reports a success whichever history it writes, and release 1.1 although another history has later revisions.
- * The members that do not lead never read the store.
- */
-function ignoresCurrentHistory(member: ReportedMember): boolean {
-  return takesBackups(member) && /^1\.[01]\./.test(member.probe.view?.build?.version ?? "");
-}
-
-function warnOfUncheckedHistory(member: ReportedMember): CheckResult {
-  const message = `${nameOf(member)} takes the backups with a version before 1.2, which does not notice every case in which a restore would refuse.`;
-  const text =
-    "Upgrade it. Until then, set BACKUP_URL to its --backup-url or --backup-dir, and list the histories. If the one with the " +
-    "cluster's latest revision is not current, or another is undecided, choose it with etcdctl backup set-current.";
-  return result("backup", "warning", message, { text, commands: [`etcdctl backup list "\${BACKUP_URL:?}"`] });
 }
 
 function takesBackups({ probe: { view } }: ReportedMember): boolean {
@@ -212,6 +191,13 @@ export function checkVersions(members: readonly ReportedMember[]): readonly Chec
   const known = members.flatMap((member) =>
     member.probe.view ? [{ ...member.probe.view, name: nameOf(member) }] : [],
   );
+  const tooOld = known.filter(({ build }) => /^(0|1\.[0-3])\./.test(build?.version ?? ""));
+  if (tooOld.length > 0) {
+    const names = tooOld.map((each) => `${each.name} ${versionOf(each)}`).join(", ");
+    const message = `These members are too old to share a cluster with 2.0, and this command may miss their problems: ${names}.`;
+    const text = "Check and upgrade the cluster with release 1.5 first, or stop all members and upgrade them together.";
+    return [result("versions", "warning", message, { text, commands: [] })];
+  }
   const versions = new Set(known.map(({ version }) => version));
   const builds = new Set(known.flatMap(({ build }) => (build ? [formatBuild(build)] : [])));
   if (versions.size <= 1 && builds.size <= 1) {

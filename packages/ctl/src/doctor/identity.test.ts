@@ -15,7 +15,7 @@ const viewOf = (id, more) => ({
 });
 const up = (id, more = joined()) => ({ kind: "responded", view: viewOf(id, more) });
 const at = (endpoint, id, view = {}, more = {}) => ({ endpoint, view: viewOf(id, view), ...more });
-const wiped = { kind: "failed", error: waitingToJoin };
+const wiped = { kind: "failed", error: waitingToJoin, code: "waiting-to-join" };
 const healthy = [up("1"), up("2"), up("3")];
 
 /** The results that are not "ok", each as one line. */

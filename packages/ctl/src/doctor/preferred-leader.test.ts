@@ -9,7 +9,6 @@ test.each([
   ["was chosen by an operator", preference({ isHeld: true, reasons: { 2: "held" } }), /^ok .*An operator/],
   ["has a reason", preference({ reasons: { 2: "it lags behind the leader" } }), /^warning .*because it lags/],
   ["is Go etcd", {}, /^warning .*does not hand over/],
-  ["does not report its priority", { build: { version: "1.2.0" } }, /^$/],
 ])("a follower has priority 1, and the leader %s", (_, leader, expected) => {
   const members = [leader, preference({ priority: 1 })].map((view, at) => ({
     ...{ id: `${at + 1}`, name: `m${at + 1}`, clientUrls: [] },

@@ -7,9 +7,7 @@ export function checkPreferredLeader(context: RemedyContext): readonly CheckResu
   const { state } = context;
   const leader = state.members.find(({ id }) => id === leaderOf(state));
   if (leader?.probe.kind !== "responded") return [];
-  const { preference, build } = leader.probe.view ?? {};
-  // Release 1.2 has a priority, but does not report it.
-  if (preference === undefined && build !== undefined && !/^1\.[01]\./.test(build.version)) return [];
+  const { preference } = leader.probe.view ?? {};
   return state.members.flatMap((member) => {
     const reason = preference?.reasons[member.id];
     if (member.isLearner || (reason === undefined && priorityOf(member) <= priorityOf(leader))) return [];

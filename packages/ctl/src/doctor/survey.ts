@@ -3,6 +3,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import {
   absenceOf,
+  advertisedUrlsMax,
   type ClusterMember,
   type ClusterState,
   excludes,
@@ -37,8 +38,8 @@ export interface Survey {
 const settleMs = 2500;
 /** A new backup history becomes current after 20 seconds. One that still waits after this time is reported. */
 const historyWaitMs = 30_000;
-/** Clusters have up to nine members, with one or two URLs each. */
-export const advertisedUrlsMax = 64;
+
+export { advertisedUrlsMax };
 
 /** Waits out the states that end by themselves. `notify` gets a line for the user before a long wait. */
 export async function surveyCluster(connected: Connected, notify: (line: string) => void): Promise<Survey> {

@@ -4,7 +4,14 @@
  * requests nor the user's token.
  */
 
-import type { ClusterMember, ClusterReport, MemberView, Probe, ReportedMember } from "@etcd-ts/api";
+import {
+  advertisedUrlsMax,
+  type ClusterMember,
+  type ClusterReport,
+  type MemberView,
+  type Probe,
+  type ReportedMember,
+} from "@etcd-ts/api";
 import { ZonedUrl } from "@etcd-ts/grpc";
 import { redacted, shared } from "@etcd-ts/server/internal";
 import { fetchText, type MemberRequest } from "./member-request.js";
@@ -30,8 +37,6 @@ interface WireMembers {
 }
 
 const sharedMs = 500;
-/** Clusters have up to seven members, with one or two URLs each. */
-const advertisedUrlsMax = 64;
 
 export class ClusterMonitor {
   readonly #options: MonitorOptions;

@@ -28,10 +28,8 @@ test("a redacted report has no names or addresses", () => {
   expect(JSON.stringify(report)).not.toMatch(/secret|"down"|"client"/);
 });
 
-test.each([
-  ["its code", network(503, "secret", { [absenceHeader]: "old-log" })],
-  ["the sentence of an earlier release", network(503, `${waitingToJoin} (secret)`)],
-])("a peer that waits to join is known by %s, even when redacted, but without its reason", async (_, refusing) => {
+test("a peer that waits to join is known by its code, even when redacted, but without its reason", async () => {
+  const refusing = network(503, "secret", { [absenceHeader]: "old-log" });
   const probe = await probePeer(refusing, { ...peer, peerUrls: ["up"] });
   const members = [{ ...peer, id: "7", probe }];
   const report = redacted({ clusterId: "1", servedBy: "7", isProxied: false, isRedacted: false, members });

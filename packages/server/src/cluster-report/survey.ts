@@ -71,7 +71,7 @@ export async function probePeer(network: Pick<Network, "post">, { id, name, peer
     if (status === 404) return { kind: "responded" };
     const text = new TextDecoder().decode(body);
     // The report is open to everyone, so it leaves out what the process waits for.
-    if (status === 503 && waitsToJoin({ code: headers[absenceHeader], error: text })) {
+    if (status === 503 && waitsToJoin({ code: headers[absenceHeader] })) {
       throw new AbsenceError("waiting-to-join", waitingToJoin);
     }
     // A proxy in front of a dead member responds with this status too, but in other words.

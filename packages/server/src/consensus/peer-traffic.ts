@@ -42,8 +42,7 @@ export class PeerTraffic {
 
   /** Tells the leader which messages this follower can do without for a moment. */
   marked(message: Message): Message {
-    const isResponse = message.type === MessageType.appResp || message.type === MessageType.heartbeatResp;
-    return isResponse && this.#ports.events.isQuiet() ? withQuietMark(message) : message;
+    return message.type === MessageType.appResp && this.#ports.events.isQuiet() ? withQuietMark(message) : message;
   }
 
   /** Sends the messages of a Ready. */

@@ -16,11 +16,11 @@ test.each([
   expect(isQuiet({ ...counts, msSinceSerializableRead: () => sinceReadMs }, quietAfterMs)).toBe(expected);
 });
 
-test("both marks are those of release 1.2", () => {
+test("only an acknowledgement is marked, as release 1.5 expects it", () => {
   const acknowledgement = createMessage({ type: MessageType.appResp, from: 2n, to: 1n, term: 3, index: 7 });
   const heartbeatResponse = createMessage({ type: MessageType.heartbeatResp, context: new Uint8Array(8) });
   expect(withQuietMark(acknowledgement)).toEqual({ ...acknowledgement, rejectHint: 1 });
-  expect(withQuietMark(heartbeatResponse)).toEqual({ ...heartbeatResponse, index: 1 });
+  expect(withQuietMark(heartbeatResponse)).toEqual(heartbeatResponse);
 });
 
 test("the hint of a rejection is neither replaced nor taken for a mark", () => {

@@ -20,10 +20,9 @@ export function isQuiet(clients: ClientActivity, quietAfterMs: number): boolean 
 /** It stands in a field that Raft neither sets nor reads in that kind of message. */
 const quietMark = 1;
 
-/** Returns the message as a quiet follower sends it. Only leaders up to release 1.2 read the mark of a heartbeat response. */
+/** Returns the message as a quiet follower sends it. */
 export function withQuietMark(message: Message): Message {
   const { type, from, to, term, index, reject } = message;
-  if (type === MessageType.heartbeatResp) return { ...message, index: quietMark };
   if (type !== MessageType.appResp || reject) return message;
   return createMessage({ type, from, to, term, index, rejectHint: quietMark });
 }

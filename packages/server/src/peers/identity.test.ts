@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { hexId, incompatibility, type LocalIdentity, parseHexId, requestHeaders } from "./identity.js";
+import { hexId, incompatibility, type LocalIdentity, parseHexId, releaseTooOld, requestHeaders } from "./identity.js";
 
 const local: LocalIdentity = {
   memberId: 0x8e9e05c52164694dn,
@@ -56,4 +56,10 @@ test.each(refused)("an incompatible peer: %o", (headers, why) => {
 
 test("a peer without headers is one of version 2", () => {
   expect(incompatibility({}, local)).toBe("incompatible version");
+});
+
+test("a peer of release 1.0 to 1.3 is refused, and Go etcd is not", () => {
+  const { "x-etcd-ts-renewal-batches": _, ...old } = requestHeaders(local);
+  const { "x-etcd-ts-retries": __, ...go } = old;
+  expect([incompatibility(old, local), incompatibility(go, local)]).toEqual([releaseTooOld, undefined]);
 });

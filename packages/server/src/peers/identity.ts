@@ -69,11 +69,19 @@ function isBelow(a: MinorVersion, b: MinorVersion): boolean {
   return a.major < b.major || (a.major === b.major && a.minor < b.minor);
 }
 
+export const releaseTooOld =
+  "etcd-ts 1.3 or earlier cannot share a cluster with 2.0: upgrade every member to 1.5 first, or stop all members and upgrade them together";
+
+/** Members do not tell each other their release. Those of 1.0 to 1.3 send the first header, later ones both, and Go etcd neither. */
+export function isReleaseTooOld(headers: Readonly<Record<string, string>>): boolean {
+  return headers[retriesHeader] !== undefined && headers[batchesHeader] === undefined;
+}
+
 /** Why a request of a peer is refused with 412; undefined when it is not. */
 export function incompatibility(
   headers: Readonly<Record<string, string>>,
   local: LocalIdentity,
-): "incompatible version" | "cluster ID mismatch" | undefined {
+): "incompatible version" | "cluster ID mismatch" | typeof releaseTooOld | undefined {
   const remoteVersion = parseVersion(headers["x-server-version"] || "2.0.0");
   const remoteMinimum = parseVersion(headers["x-min-cluster-version"] || "2.0.0");
   const ownVersion = parseVersion(serverVersion);
@@ -87,5 +95,6 @@ export function incompatibility(
     return "incompatible version";
   }
   if (isBelow(remoteVersion, ownMinimum) || isBelow(ownVersion, remoteMinimum)) return "incompatible version";
-  return headers["x-etcd-cluster-id"] === hexId(local.clusterId) ? undefined : "cluster ID mismatch";
+  if (headers["x-etcd-cluster-id"] !== hexId(local.clusterId)) return "cluster ID mismatch";
+  return isReleaseTooOld(headers) ? releaseTooOld : undefined;
 }

@@ -1,6 +1,5 @@
 /**
- * Many lease renewals in one request to the leader, and the leader's part in it. Only etcd-ts has these routes, from
- * release 1.4 on.
+ * Many lease renewals in one request to the leader, and the leader's part in it. Only etcd-ts has these routes.
  *
  * The request has 8 bytes for each lease: its id. The response has 16 for each, in the same order: the id and the
  * result. Numbers are signed and big-endian.

@@ -9,7 +9,7 @@ import { DecodeError } from "@etcd-ts/api";
 import { shownUrl } from "@etcd-ts/cli";
 import type { Message } from "@etcd-ts/raft";
 import type { Clock, Logger, Network, PeerStream, Timer } from "../env.js";
-import { hexId, type LocalIdentity, parseHexId, requestHeaders } from "./identity.js";
+import { hexId, isReleaseTooOld, type LocalIdentity, parseHexId, releaseTooOld, requestHeaders } from "./identity.js";
 import type { PeerStatus } from "./peer-status.js";
 import { setSilenceTimer } from "./silence.js";
 import { type StreamDecoder, StreamFormatError } from "./stream-codec.js";
@@ -42,7 +42,7 @@ export class StreamReader {
   #url = "";
   #timer: Timer | undefined;
   #lastHeardAt = 0;
-  /** Status of the last response, if it was a refusal: it is logged when it changes, not ten times a second. */
+  /** Status of the last response, if either side refused the stream: it is logged when it changes, not ten times a second. */
   #refusedWith: number | undefined;
   readonly #stopping = new AbortController();
 
@@ -99,8 +99,10 @@ export class StreamReader {
     if (this.#stopped) return stream.close();
     const clusterId = parseHexId(stream.headers["x-etcd-cluster-id"]);
     const isForeign = clusterId !== undefined && clusterId !== local.clusterId;
-    if (stream.status === 200 && !isForeign) return this.#read(stream, url);
+    const isAccepted = stream.status === 200 && !isForeign;
+    if (isAccepted && !isReleaseTooOld(stream.headers)) return this.#read(stream, url);
     stream.close();
+    if (isAccepted) return this.#refuseOldRelease(url);
     if (stream.status === 410 && !isForeign) {
       this.#ports.removed();
       // A member with `--join` may go on after this report, and then needs the stream when the right peer is back.
@@ -111,6 +113,15 @@ export class StreamReader {
     this.#logRefusal(refusedWith, url);
     picker.unreachable(url);
     status.deactivate("dial remote peer", `unexpected http status ${refusedWith}`);
+    this.#retry();
+  }
+
+  #refuseOldRelease(url: string): void {
+    const { logger, remoteId, status } = this.#ports;
+    const fields = { "peer-id": hexId(remoteId), url: shownUrl(url), why: releaseTooOld };
+    if (this.#refusedWith !== 200) logger.log("error", "a peer's release is too old", fields);
+    this.#refusedWith = 200;
+    status.deactivate("dial remote peer", releaseTooOld);
     this.#retry();
   }
 

@@ -271,3 +271,16 @@ test("an exception while a stream is accepted is followed by another dial", asyn
   await accepted();
   expect(status.activeSince).toBe(100);
 });
+
+test("the stream of a peer of release 1.3 is not read, and the log says once what to do", async () => {
+  const { clock, network, logger, status } = readerSetup();
+  for (let dials = 0; dials < 3; dials++) {
+    network.streams.at(-1)!.accept(200, { "x-etcd-ts-retries": "1" });
+    await settle();
+    await clock.advance(100);
+  }
+  expect([network.streams.length, status.activeSince]).toEqual([4, undefined]);
+  expect(logger.lines.filter(({ level }) => level === "error")).toMatchObject([
+    { fields: { "peer-id": "2", why: expect.stringContaining("upgrade every member to 1.5 first") } },
+  ]);
+});

@@ -24,7 +24,7 @@ export const termHeader = "x-repair-term";
 export const senderTermHeader = "x-repair-sender-term";
 /** In a request, the type of the row stream if the member can read one. Otherwise the copy is a bbolt image. */
 export const acceptHeader = "x-repair-accept";
-/** In a request, the type of the leaf stream. It has its own header because 1.0.0 takes no list in `acceptHeader`. */
+/** In a request, the type of the leaf stream. */
 export const acceptLeavesHeader = "x-repair-accept-leaves";
 /** In a request, `confirmed` if the member takes only a copy that may replace outvoted data. Earlier releases ignore it. */
 export const needsHeader = "x-repair-needs";

@@ -106,7 +106,7 @@ export class RepairService {
     const revision = numberIn(request, revisionHeader);
     if (revision === undefined) return [400, "malformed request"];
     const finding = `member ${hexId(from)} found that its data at revision ${revision} differ from those of the majority`;
-    // Releases up to 1.3 take a sole voter for a majority.
+    // A sole voter is no majority, whatever it says.
     const hasSoleVoter = member.membership.members().filter(({ isLearner }) => !isLearner).length === 1;
     if (hasSoleVoter) member.quarantine.data.doubt({ isDisputed: true });
     else member.quarantine.outvoted(finding);
