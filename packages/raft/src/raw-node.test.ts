@@ -99,7 +99,7 @@ describe("proposals", () => {
 });
 
 describe("answers to appends that only raise the commit index", () => {
-  const answersOf = (config: { skipCommitResponses?: boolean; skipCommitAnswers?: boolean }): readonly number[] => {
+  const answersOf = (config: { skipCommitResponses?: boolean }): readonly number[] => {
     const follower = new TestNode(storageWith(votersTo(3), [1, 1]), config);
     const append = (commit: number): number =>
       follower.receive(MessageType.app, { index: 2, logTerm: 1, commit }).filter(({ index }) => index === 2).length;
@@ -113,7 +113,6 @@ describe("answers to appends that only raise the commit index", () => {
 
   test("may be left out, but not for ever", () => {
     expect(answersOf({ skipCommitResponses: true })).toEqual([0, 0, 1]);
-    expect(answersOf({ skipCommitAnswers: true })).toEqual([0, 0, 1]);
   });
 });
 

@@ -23,13 +23,9 @@ const waits = "it runs without usable data, and waits to found or join a cluster
 test.each([
   ["old-log", "any words", "old-log"],
   ["identity-in-doubt", waits, "identity-in-doubt"],
-  ["a-later-code", waits, "waiting-to-join"],
-  // These are the sentences of releases before 1.4, which send no code.
-  [undefined, `${waits} (founder b does not respond)`, "waiting-to-join"],
-  [undefined, `${waits} (its --wal-dir has an old log, so it does not restore)`, "old-log"],
-  [undefined, "it takes no part in the cluster, because its identity is in doubt (a reason)", "identity-in-doubt"],
+  ["a-later-code", waits, undefined],
 ])("a peer port that refuses with the code %s and %j has the code %s", async (sent, error, code) => {
-  const headers = { connection: "close", ...(sent && { "x-etcd-ts-absence": sent }) };
+  const headers = { connection: "close", "x-etcd-ts-absence": sent };
   const server = createHttpServer((_, response) => response.writeHead(503, headers).end(`${error}\n`));
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void server.close());

@@ -149,8 +149,9 @@ export async function probeHttp(endpoint: string, connected: Connected): Promise
   if (variables === undefined) {
     const { status, headers, text: members } = await getResponse(new ZonedUrl("/members", base), options);
     if (status === 400) return { error: badRequest };
-    const code = status === 503 ? absenceOf({ code: headers[absenceHeader]?.toString() }) : undefined;
-    if (code !== undefined) return { isPeerPort: true, code, error: members.slice(0, reasonLengthMax).trim() };
+    const code = status === 503 ? headers[absenceHeader]?.toString() : undefined;
+    if (code !== undefined)
+      return { isPeerPort: true, code: absenceOf({ code }), error: members.slice(0, reasonLengthMax).trim() };
     // The client port of a member that has had no quorum since its start gives only the report.
     const report = status === 503 ? await getJson<ClusterReport>("/console/cluster.json") : undefined;
     const own = report?.members?.find(({ id }) => id === report.servedBy)?.probe.view;

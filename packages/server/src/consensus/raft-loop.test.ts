@@ -111,7 +111,7 @@ function follower(work?: () => number, readsWait = () => false, isDiskBusy = () 
         for (const { type, index } of messages) {
           sent.push(type);
           if (type === MessageType.appResp) steps.push(`acknowledged ${index}`);
-          if (type === MessageType.heartbeatResp) steps.push(index === 0 ? "heard" : "heard, quiet");
+          if (type === MessageType.heartbeatResp) steps.push("heard");
         }
       },
       proposalDropped: (key) => dropped.push(key),
@@ -158,16 +158,6 @@ test("a turn is asked for when there is something to decide on, and not by each 
   // Those that came after the round of this turn began.
   heartbeat();
   expect(turnsToCome()).toBe(1);
-});
-
-test("a follower's answer to a heartbeat says when no clients wait for it", () => {
-  const { state, heartbeat, steps } = follower();
-  heartbeat();
-  steps.length = 0;
-  heartbeat();
-  state.isQuiet = true;
-  heartbeat();
-  expect(steps).toEqual(["heard", "heard, quiet"]);
 });
 
 test("it is known which proposals went to an earlier leader", () => {

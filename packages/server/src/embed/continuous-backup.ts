@@ -29,14 +29,12 @@ export async function openContinuousBackup(
 ): Promise<MemberBackup | undefined> {
   const { backupUrl, backupRecipients: recipients, backupRetentionMs: keptMs, dataDir, memory } = config;
   if (backupUrl === "") return undefined;
-  const { bufferDefault, ContinuousBackup, directoryAt, isolateDirectory, Repository, storeDigestOf } = await import(
-    "@etcd-ts/backup"
-  );
+  const backups = await import("@etcd-ts/backup");
   // The directory for temporary files may be read-only, or in memory.
   const scratchParent = memory ? undefined : `${dataDir}/backup-scratch`;
   const { partBytes, memoryBytes } = bufferSizesOf(process, config);
   const repositoryOptions = { recipients, scratchParent, hasUnnamedScratch: true, partBytes };
-  const repository = await Repository.open(backupUrl, repositoryOptions).catch(refuseUrl);
+  const repository = await backups.Repository.open(backupUrl, repositoryOptions).catch(refuseUrl);
   let releases: readonly (() => void)[] = [];
   const release = (): void => {
     for (const each of releases) each();
@@ -65,7 +63,7 @@ export async function openContinuousBackup(
       });
       const options = {
         ...{ fullIntervalMs, keptMs },
-        buffer: { ...bufferDefault, memoryBytes },
+        buffer: { ...backups.bufferDefault, memoryBytes },
         isDeposed: () => isDeposed(member),
         member: writerName(config),
         restoreSettings: restoreSettingsOf(config),
@@ -74,8 +72,8 @@ export async function openContinuousBackup(
       } as const;
       shipper = new BackupShipper({
         member,
-        settings: { store: storeDigestOf(backupUrl), recipients: repository.recipientId },
-        create: (listener) => new ContinuousBackup(client, repository, { ...options, ...provenance, listener }),
+        settings: { store: backups.storeDigestOf(backupUrl), recipients: repository.recipientId },
+        create: (listener) => new backups.ContinuousBackup(client, repository, { ...options, ...provenance, listener }),
         started,
         close: async () => {
           await repository.close();
@@ -83,7 +81,8 @@ export async function openContinuousBackup(
         },
       });
       // The leader also reads `--restore-from`, to check that it keeps up.
-      releases = [backupUrl, config.restoreFrom].flatMap((url) => directoryAt(url) ?? []).map(isolateDirectory);
+      const directories = [backupUrl, config.restoreFrom].flatMap((url) => backups.directoryAt(url) ?? []);
+      releases = directories.map(backups.isolateDirectory);
       shipper.start();
     },
     lastLife: (member) => readLastLife(repository, member),

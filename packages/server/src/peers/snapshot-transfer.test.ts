@@ -126,8 +126,7 @@ async function transfer(alter: Alter, clock: Clock = env.clock, accepted = "", i
     compression: env.compression,
     network: { post: (request) => intercept(request) ?? post(request), openStream: unused, serve: unused },
     local: { memberId: 1n, clusterId, peerUrls: () => [] },
-    silenceMsMax: 5000,
-    isFutureVoter: () => false,
+    ...{ silenceMsMax: 5000, isFutureVoter: () => false },
     removed: () => reports.push("removed"),
   });
   const reports: string[] = [];
