@@ -158,12 +158,7 @@ async function openUnderLock(
   };
   const login = await openLogin(env, config, options.metrics.queues);
   const directories = { memberDirectory, walDirectory };
-  const storage: StorageOptions = {
-    makeLive,
-    assigned: login.assigned,
-    checks: options.checks,
-    ...storageSettings(plan, fitted),
-  };
+  const storage: StorageOptions = { makeLive, assigned: login.assigned, ...storageSettings(plan, fitted) };
   const opened: OpenedStorage & { readonly placeholder?: Placeholder } = await Promise.resolve(
     options.checkDatabase?.(memberDirectory),
   )
@@ -198,8 +193,11 @@ async function openUnderLock(
   });
   if (placeholder !== undefined) member.startWithoutDatabase(placeholder.cause);
   const peers = new Map(log.members.map(({ id, peerUrls }) => [id, peerUrls]));
-  const beganEmpty = log.bootstrapPeers !== undefined || (log.markedIndex === 0 && log.log.lastIndex() > 0);
-  return { member, peers, log: log.log, wal: log.wal, placeholder, beganEmpty };
+  return { member, peers, log: log.log, wal: log.wal, placeholder, beganEmpty: hasFounding(log) };
+}
+
+function hasFounding({ bootstrapPeers, markedIndex, log }: OpenedLog): boolean {
+  return bootstrapPeers !== undefined || (markedIndex === 0 && log.lastIndex() > 0);
 }
 
 function withDatabaseDefaults(env: Env, memoryLimitBytes: number | undefined, mayBlockLoop: () => boolean): Env {
@@ -265,9 +263,13 @@ function lostLogAdvice(config: MemberConfig, { state, log }: OpenedStorage): str
   return isLearner && config.join === undefined ? addLearnerAgain(log.memberId.toString(16), config) : replaceOrForce;
 }
 
-function storageSettings(plan: MemoryPlan, options: BootstrapOptions): Pick<StorageOptions, "log" | "recordRing"> {
+function storageSettings(
+  plan: MemoryPlan,
+  options: BootstrapOptions,
+): Pick<StorageOptions, "checks" | "log" | "recordRing"> {
   const { segmentSizeBytes, recordRing } = options.limits ?? {};
   return {
+    checks: options.checks,
     recordRing: recordRing ?? { ringSizeBytes: plan.recordCacheBytes },
     log: {
       connectDiscovery: options.connectDiscovery,

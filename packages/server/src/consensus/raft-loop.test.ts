@@ -4,6 +4,7 @@ import type { Clock } from "../env.js";
 import { writeBytesMax } from "./append-work.js";
 import { pacingLimits } from "./pacing.js";
 import { RaftLoop } from "./raft-loop.js";
+import { neutralEvents } from "./testing/neutral-events.js";
 
 const electionTick = 10;
 
@@ -96,6 +97,7 @@ function follower(work?: () => number, readsWait = () => false, isDiskBusy = () 
     clock: { now: () => state.nowMs, defer: (callback) => deferred.push(callback) } as Partial<Clock> as Clock,
     logger: { log: none },
     events: {
+      ...neutralEvents,
       ...unheard,
       committed: (entries, applied) => {
         steps.push(`applied ${entries.map(({ index }) => index).join()}`);
@@ -109,7 +111,7 @@ function follower(work?: () => number, readsWait = () => false, isDiskBusy = () 
         for (const { type, index } of messages) {
           sent.push(type);
           if (type === MessageType.appResp) steps.push(`acknowledged ${index}`);
-          if (type === MessageType.heartbeatResp) steps.push(index === 0 ? "heard" : "heard, quiet");
+          if (type === MessageType.heartbeatResp) steps.push("heard");
         }
       },
       proposalDropped: (key) => dropped.push(key),
@@ -156,16 +158,6 @@ test("a turn is asked for when there is something to decide on, and not by each 
   // Those that came after the round of this turn began.
   heartbeat();
   expect(turnsToCome()).toBe(1);
-});
-
-test("a follower's answer to a heartbeat says when no clients wait for it", () => {
-  const { state, heartbeat, steps } = follower();
-  heartbeat();
-  steps.length = 0;
-  heartbeat();
-  state.isQuiet = true;
-  heartbeat();
-  expect(steps).toEqual(["heard", "heard, quiet"]);
 });
 
 test("it is known which proposals went to an earlier leader", () => {
@@ -396,6 +388,7 @@ test("a leader takes the next configuration change while the entries behind the 
     clock: { now: () => 0, defer: (callback) => deferred.push(callback), setTimer: () => ({ cancel: none }) },
     logger: { log: none },
     events: {
+      ...neutralEvents,
       ...unheard,
       committed: (entries, applied) => batches.push({ last: entries.at(-1).index, applied }),
       wantsIteration: () => false,

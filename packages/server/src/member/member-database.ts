@@ -164,8 +164,7 @@ export class MemberDatabase {
       await compactions;
       if (this.#isStopped) return "stopped";
     }
-    const format = this.#ports.quarantine.may("migrate") ? 2 : this.database.format;
-    const refusal = this.installer.isReplacing ? snapshotComes : await defragment(this.#live, this.#parts, format);
+    const refusal = this.installer.isReplacing ? snapshotComes : await defragment(this.#live, this.#parts);
     if (refusal === undefined) this.#checkpointer?.discard();
     return refusal;
   }
@@ -186,7 +185,7 @@ export class MemberDatabase {
     const { diskSpace } = this.#parts;
     database.onDamage = (error) => this.#ports.quarantine.damaged(error);
     database.beforeCommit = (batchBytes) => this.images.readers.beforeCommit(batchBytes);
-    if (diskSpace !== undefined) database.makeRoom = () => diskSpace.reclaim();
+    database.makeRoom = () => diskSpace.reclaim();
   }
 
   #takeOverLongHashes(): void {
@@ -255,7 +254,7 @@ export class MemberDatabase {
     const { quarantine } = this.#ports;
     const { machine, mvcc } = this.#parts;
     // The entries that are skipped may have changed a password or deleted a user.
-    if (quarantine.finding !== undefined) this.#parts.forgetTokens?.();
+    if (quarantine.finding !== undefined) this.#parts.forgetTokens();
     const previous = this.#live;
     this.#live = live;
     previous.database.onDamage = () => {};

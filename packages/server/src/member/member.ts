@@ -200,7 +200,7 @@ export class Member {
   }
 
   /** The committed rows below the backend. */
-  get database(): Pick<Live["database"], "scan" | "scrub" | "digest" | "format" | "diskFreeBytes" | "isInPlace"> {
+  get database(): Pick<Live["database"], "scan" | "scrub" | "digest" | "diskFreeBytes" | "isInPlace"> {
     return this.#database.database;
   }
 
@@ -405,11 +405,6 @@ export class Member {
   /** Raises the CORRUPT alarm for a member; 0n means that the member is unknown. */
   raiseCorrupt(memberId: bigint, done: ProposalDone): void {
     this.#runtime.ownRequests.raiseCorrupt(memberId, done);
-  }
-
-  /** Watchers are behind: catches them up in steps between other work. */
-  syncWatchersSoon(): void {
-    this.#runtime.background.syncWatchers();
   }
 
   /** Writes a row of `meta` that is this member's own and no entry's. */

@@ -10,7 +10,7 @@ import { shownUrl } from "@etcd-ts/cli";
 import type { Message } from "@etcd-ts/raft";
 import type { Clock, Logger, Network, PeerStream, Timer } from "../env.js";
 import type { PeerRefusal } from "./exclusion.js";
-import { hexId, type LocalIdentity, parseHexId, requestHeaders } from "./identity.js";
+import { hexId, isReleaseTooOld, type LocalIdentity, parseHexId, releaseTooOld, requestHeaders } from "./identity.js";
 import type { PeerStatus } from "./peer-status.js";
 import { restoreConflict, restoreHeader } from "./restore-id.js";
 import { setSilenceTimer } from "./silence.js";
@@ -44,7 +44,7 @@ export class StreamReader {
   #url = "";
   #timer: Timer | undefined;
   #lastHeardAt = 0;
-  /** Status of the last response, if it was a refusal: it is logged when it changes, not ten times a second. */
+  /** Status of the last response, if either side refused the stream: it is logged when it changes, not ten times a second. */
   #refusedWith: number | undefined;
   readonly #stopping = new AbortController();
 
@@ -102,13 +102,15 @@ export class StreamReader {
     if (this.#stopped) return stream.close();
     const clusterId = parseHexId(stream.headers["x-etcd-cluster-id"]);
     const isForeign = clusterId !== undefined && clusterId !== local.clusterId;
-    if (stream.status === 200 && !isForeign) {
+    const isAccepted = stream.status === 200 && !isForeign;
+    if (isAccepted && !isReleaseTooOld(stream.headers)) {
       this.#read(stream, url);
       return this.#ports.dialled(undefined);
     }
     stream.close();
     const refusal = isForeign ? undefined : refusalIn(stream, local);
     this.#ports.dialled(refusal);
+    if (isAccepted) return this.#refuseOldRelease(url);
     // The member may go on after this report, and then needs the stream when the right peer is back.
     if (refusal === "removed") return this.#retry();
     // One of another cluster that lets us in is as bad as one that refuses us.
@@ -116,6 +118,15 @@ export class StreamReader {
     this.#logRefusal(refusedWith, url, refusal);
     picker.unreachable(url);
     status.deactivate("dial remote peer", `unexpected http status ${refusedWith}`);
+    this.#retry();
+  }
+
+  #refuseOldRelease(url: string): void {
+    const { logger, remoteId, status } = this.#ports;
+    const fields = { "peer-id": hexId(remoteId), url: shownUrl(url), why: releaseTooOld };
+    if (this.#refusedWith !== 200) logger.log("error", "a peer's release is too old", fields);
+    this.#refusedWith = 200;
+    status.deactivate("dial remote peer", releaseTooOld);
     this.#retry();
   }
 
