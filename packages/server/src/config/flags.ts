@@ -308,7 +308,7 @@ export const flags = {
   "snapshot-catchup-entries": { kind: "uint", default: "5000", file: "snapshot-catchup-entries", support: "full", group: "Features",
     help: "Entries kept in the raft log after a snapshot, for slow followers. 0 means the default." },
   "force-new-cluster": { kind: "bool", default: "false", file: "force-new-cluster", support: "full", group: "Unsafe feature",
-    help: "Start as the only member of a new cluster with the existing data. With --join it is ignored while a quorum runs, and when it is left over from an earlier start." },
+    help: "Start as the only member of a new cluster with the existing data. It is ignored while a quorum runs, and when it is left over from an earlier start." },
   "unsafe-no-fsync": { kind: "bool", default: "false", file: "unsafe-no-fsync", support: "inert", group: "Unsafe feature",
     help: "Never wait for the disk. Data is lost when the machine fails." },
   "unsafe-rejoin": { kind: "bool", default: "false", file: "unsafe-rejoin", support: "full", group: "Unsafe feature",

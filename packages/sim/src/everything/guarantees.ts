@@ -144,9 +144,9 @@ export const guarantees: readonly Guarantee[] = [
     fault: "`--force-new-cluster` is left in a member's settings, and the member restarts",
     outcome: "survived",
     condition:
-      "The members must run with `--join`, and this one must reach a quorum as it starts. Otherwise the flag [may act](incidents/quorum.md#ignoring---force-new-cluster), and make it a cluster of one. So remove the flag.",
+      "The flag is [ignored](incidents/quorum.md#ignoring---force-new-cluster) beside a running quorum, and if the last start had it too.",
     incidents: ["leftover-force"],
-    when: hasSpareVoter,
+    when: (now) => isIntact(now) && now.voters >= 3,
   },
   {
     fault: "Another cluster, such as a test cluster, can reach yours or shares its backup store",
@@ -173,7 +173,7 @@ export const guarantees: readonly Guarantee[] = [
   {
     fault: "All volumes are lost, and the members have `--restore-from`",
     outcome: "survived",
-    condition: "The members restore the latest backup. The writes within the backup lag are lost.",
+    condition: "The members restore the latest backup, and use no revision twice. The writes within the backup lag are lost.",
     incidents: ["restore"],
     when: mayRestore,
   },
