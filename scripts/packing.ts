@@ -20,8 +20,6 @@ import {
 import { basename, join, relative } from "node:path";
 import { manifestOf, partsOf } from "../harness/packaging/manifests.js";
 import { repository } from "../harness/repository.js";
-import { withDeprecations } from "./api/deprecation.js";
-import { supportedEntryPoints, unpromisedSubpath } from "./api/surface.js";
 import { addCommonJs, addRequiredServer } from "./packing/commonjs.js";
 import { withRelativeImports } from "./packing/imports.js";
 import { packedManifest } from "./packing/manifest.js";
@@ -56,11 +54,6 @@ async function stage(): Promise<void> {
   }
   for (const file of readdirSync(dist, { recursive: true, encoding: "utf8" }).map((each) => join(dist, each))) {
     if (/\.(js|d\.ts)$/.test(file)) edit(file, (text) => withRelativeImports(text, file, distOf));
-  }
-  for (const [subpath, { types }] of Object.entries(manifestOf(name).exports ?? {})) {
-    const isSupported = supportedEntryPoints.includes(name + subpath.slice(1));
-    if (types !== undefined && !isSupported && !unpromisedSubpath.test(subpath))
-      edit(join(staged, types), withDeprecations);
   }
   if (name === "client") await addCommonJs(dist);
   if (name === "server") addRequiredServer(dist);

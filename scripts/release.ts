@@ -36,7 +36,7 @@ function setVersion(version: string): void {
 }
 
 function checkReleasable(version: string): void {
-  if (existsSync(join(repository, "tests/releases/testdata", version))) {
+  if (existsSync(join(repository, "tests/e2e/kept-data", `${version}.json.br`))) {
     throw new Error(`${version} has been released; to write its files again, run this without --version`);
   }
   if (version.endsWith("-dev")) throw new Error(`${version} is not a release; to set it, add --version-only`);
@@ -54,8 +54,6 @@ function commitRelease(version: string): void {
     setVersion(version);
     writeFileSync(path, changelog);
     run("npm", "run", "build");
-    run("node", "build/scripts/api.js");
-    run("node", "build/scripts/api.js", "--record", version);
     run("node", "build/scripts/keep-data.js", version);
     run("git", "add", "--all");
     run("git", "commit", "--quiet", `--message=Release ${version}`);
