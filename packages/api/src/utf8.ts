@@ -1,55 +1,24 @@
 /**
- * UTF-8 without TextEncoder and TextDecoder, which the pure zone does not have. Strict when reading, as protobuf asks;
- * when writing, a lone surrogate becomes U+FFFD, as TextEncoder would have it.
- *
- * Source: Unicode 15, table 3-7 (well-formed UTF-8 byte sequences).
+ * UTF-8 for the wire and for stored rows. Reading is strict, as protobuf asks. Writing goes straight into a message's buffer,
+ * whose size must be known first; a lone surrogate becomes U+FFFD, as TextEncoder would have it.
  */
 
-import { latin1FromBytes } from "./bytes.js";
+/** Every runtime has this global, and it is deterministic. The types of the pure zone are those of ECMAScript, which lack it. */
+declare const TextDecoder: new (
+  encoding: "utf-8",
+  options: { readonly fatal: boolean; readonly ignoreBOM: boolean },
+) => { decode(bytes: Uint8Array): string };
 
-/** Longest run handed to String.fromCharCode at once: below every engine's limit of arguments. */
-const chunkSize = 4096;
+/** Without `ignoreBOM`, a name that begins with U+FEFF would lose that character, which it keeps on Go members. */
+const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** The text of bytes[from, to), or undefined when it is not well-formed UTF-8. */
 export function decodeUtf8(bytes: Uint8Array, from: number, to: number): string | undefined {
-  // Names, tokens and URLs are ASCII.
-  let pos = from;
-  while (pos < to && (bytes[pos] as number) < 0x80) pos++;
-  let text = latin1FromBytes(bytes, from, pos);
-  if (pos === to) return text;
-  const units: number[] = [];
-  while (pos < to) {
-    const first = bytes[pos++] as number;
-    if (first < 0x80) units.push(first);
-    else if (first < 0xe0) {
-      if (first < 0xc2 || pos >= to) return undefined;
-      const second = bytes[pos++] as number;
-      if ((second & 0xc0) !== 0x80) return undefined;
-      units.push(((first & 0x1f) << 6) | (second & 0x3f));
-    } else if (first < 0xf0) {
-      if (to - pos < 2) return undefined;
-      const second = bytes[pos++] as number;
-      const third = bytes[pos++] as number;
-      if ((second & 0xc0) !== 0x80 || (third & 0xc0) !== 0x80) return undefined;
-      const point = ((first & 0x0f) << 12) | ((second & 0x3f) << 6) | (third & 0x3f);
-      if (point < 0x800 || (point >= 0xd800 && point <= 0xdfff)) return undefined;
-      units.push(point);
-    } else {
-      if (first > 0xf4 || to - pos < 3) return undefined;
-      const second = bytes[pos++] as number;
-      const third = bytes[pos++] as number;
-      const fourth = bytes[pos++] as number;
-      if ((second & 0xc0) !== 0x80 || (third & 0xc0) !== 0x80 || (fourth & 0xc0) !== 0x80) return undefined;
-      const point = ((first & 0x07) << 18) | ((second & 0x3f) << 12) | ((third & 0x3f) << 6) | (fourth & 0x3f);
-      if (point < 0x1_0000 || point > 0x10_ffff) return undefined;
-      units.push(0xd7c0 + (point >> 10), 0xdc00 | (point & 0x3ff));
-    }
-    if (units.length >= chunkSize) {
-      text += String.fromCharCode.apply(null, units);
-      units.length = 0;
-    }
+  try {
+    return decoder.decode(bytes.subarray(from, to));
+  } catch {
+    return undefined;
   }
-  return text + String.fromCharCode.apply(null, units);
 }
 
 /** Bytes that `writeUtf8` will write. */

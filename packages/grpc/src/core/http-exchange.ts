@@ -108,7 +108,7 @@ export class Http2Exchange implements HttpExchange, StreamSink {
   respond(status: number, headers: HttpHeaders, body: Uint8Array | string): void {
     if (this.ended) return;
     if (this.#opened) return this.end();
-    const bytes = typeof body === "string" ? Uint8Array.from(utf8Bytes(body)) : body;
+    const bytes = typeof body === "string" ? utf8Bytes(body) : body;
     const withLength = { ...headers, "content-length": String(bytes.length) };
     const empty = bytes.length === 0 || this.method === "HEAD";
     this.ended = true;

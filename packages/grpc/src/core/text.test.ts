@@ -1,24 +1,11 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { base64Decode, base64Encode, percentDecode, percentEncode, utf8Bytes, utf8String } from "./text.js";
+import { base64Decode, base64Encode, percentDecode, percentEncode } from "./text.js";
 import { decodeTimeout, encodeTimeout } from "./timeout.js";
 
 describe("text", () => {
-  it("codes UTF-8 as TextEncoder and TextDecoder do", () => {
-    fc.assert(
-      fc.property(fc.string({ unit: "binary", maxLength: 50 }), (text) => {
-        expect(Uint8Array.from(utf8Bytes(text))).toEqual(new TextEncoder().encode(text));
-        expect(utf8String(new TextEncoder().encode(text))).toBe(
-          new TextDecoder("utf-8", { ignoreBOM: true }).decode(new TextEncoder().encode(text)),
-        );
-      }),
-    );
-  });
-
-  it("replaces each byte that is no UTF-8", () => {
-    expect(utf8String([0x61, 0xff, 0xc0, 0x80, 0xed, 0xa0, 0x80, 0xe2, 0x82])).toBe(
-      "a\ufffd\ufffd\ufffd\ufffd\ufffd\ufffd\ufffd\ufffd",
-    );
+  it("keeps a byte order mark in a status message, and replaces what is no UTF-8", () => {
+    expect(percentDecode("%EF%BB%BFa%FF%E2%82%AC")).toBe("\ufeffa\ufffd€");
   });
 
   it("codes base64 as Node does, padded or not", () => {

@@ -1,7 +1,14 @@
-/**
- * Strings and bytes without the platform's TextEncoder: header fields are latin1 strings (one character, one byte), and
- * only status messages are real text.
- */
+/** Strings and bytes. Header fields are latin1 strings (one character, one byte), and only status messages are real text. */
+
+// Every runtime has these globals, and they are deterministic. The types of the pure zone lack them.
+declare const TextEncoder: new () => { encode(text: string): Uint8Array };
+declare const TextDecoder: new (
+  encoding: "utf-8",
+  options: { readonly ignoreBOM: boolean },
+) => { decode(bytes: Uint8Array): string };
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Copies an ASCII or latin1 string into `target`; characters above U+00FF lose their high byte. Returns the end. */
 export function writeLatin1(target: Uint8Array, at: number, text: string): number {
@@ -34,40 +41,8 @@ export function latin1String(bytes: Uint8Array, start: number, end: number): str
 }
 
 /** UTF-8 of a string; lone surrogates become U+FFFD. */
-export function utf8Bytes(text: string): number[] {
-  const bytes: number[] = [];
-  for (const character of text) {
-    let code = character.codePointAt(0) ?? 0xfffd;
-    if (code >= 0xd800 && code <= 0xdfff) code = 0xfffd;
-    if (code < 0x80) bytes.push(code);
-    else if (code < 0x800) bytes.push(0xc0 | (code >> 6), 0x80 | (code & 0x3f));
-    else if (code < 0x1_0000) bytes.push(0xe0 | (code >> 12), 0x80 | ((code >> 6) & 0x3f), 0x80 | (code & 0x3f));
-    else {
-      bytes.push(0xf0 | (code >> 18), 0x80 | ((code >> 12) & 0x3f), 0x80 | ((code >> 6) & 0x3f), 0x80 | (code & 0x3f));
-    }
-  }
-  return bytes;
-}
-
-/** Text of UTF-8 bytes; every byte that does not belong to a valid sequence becomes U+FFFD. */
-export function utf8String(bytes: ArrayLike<number>): string {
-  let text = "";
-  for (let at = 0; at < bytes.length; ) {
-    const first = bytes[at] as number;
-    const size = first < 0x80 ? 1 : first < 0xc2 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : first < 0xf5 ? 4 : 0;
-    let code = size === 1 ? first : first & (0x7f >> size);
-    let valid = size > 0 && at + size <= bytes.length;
-    for (let i = 1; valid && i < size; i++) {
-      const next = bytes[at + i] as number;
-      valid = (next & 0xc0) === 0x80;
-      code = (code << 6) | (next & 0x3f);
-    }
-    if (valid && size === 3) valid = code >= 0x800 && (code < 0xd800 || code > 0xdfff);
-    if (valid && size === 4) valid = code >= 0x1_0000 && code <= 0x10_ffff;
-    text += valid ? String.fromCodePoint(code) : "\ufffd";
-    at += valid ? size : 1;
-  }
-  return text;
+export function utf8Bytes(text: string): Uint8Array {
+  return encoder.encode(text);
 }
 
 const hexDigits = "0123456789ABCDEF";
@@ -94,7 +69,7 @@ export function percentDecode(text: string): string {
       i += 2;
     } else bytes.push(text.charCodeAt(i) & 0xff);
   }
-  return utf8String(bytes);
+  return decoder.decode(Uint8Array.from(bytes));
 }
 
 const base64Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
