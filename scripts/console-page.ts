@@ -26,7 +26,7 @@ const notice = `/*! Holds Preact (MIT, (c) 2015-present Jason Miller). Fonts: At
 const onDemand = {
   "code-editor.js": "/*! Holds CodeMirror and Lezer (MIT, (c) Marijn Haverbeke and others). */",
   "kubernetes.js": "/*! Holds field names of k8s.io/api (Apache-2.0, (c) The Kubernetes Authors). */",
-  "readers.js": "/*! Holds jsonc-parser (MIT, (c) Microsoft). */",
+  "readers.js": "/*! Holds jsonc-parser (MIT, (c) Microsoft) and @exodus/bytes (MIT, (c) Exodus Movement). */",
   "yaml.js": "/*! Holds yaml (ISC, (c) Eemeli Aro). */",
 };
 

@@ -3,7 +3,7 @@
  * member loads them only when they are used. Bundled into the modules that import them, they take 3 MB.
  */
 export function isIncluded(specifier: string): boolean {
-  return /^(@aws-sdk\/|@opentelemetry\/|(age-encryption|agent-base|https?-proxy-agent|prom-client|yaml)$)/.test(
+  return /^(@aws-sdk\/|@exodus\/|@opentelemetry\/|(age-encryption|agent-base|https?-proxy-agent|prom-client|yaml)$)/.test(
     specifier,
   );
 }

@@ -16,8 +16,8 @@ export const problemWords: Both<ImportWords> = {
   },
   zh: {
     importProblems: {
-      encoding: "文件不是有效的 UTF-8 或 UTF-16 文本。如果是 GBK 或 Windows-1252 编码，请另存为 UTF-8。",
-      zeroByte: "文件含有 NUL 字符。请删除该字符；如果文件是 UTF-32 编码，请另存为 UTF-8。",
+      encoding: "文件既不是 UTF-8，也不是带 BOM 的 UTF-16。如果是 GBK 或 Windows-1252 编码，请另存为 UTF-8。",
+      zeroByte: "文件含有 NUL 字符。请删除该字符；如果文件是 UTF-16 或 UTF-32 编码，请另存为 UTF-8。",
       tooLarge: "文件超过 256 MB。请拆分文件，或改用快照恢复。",
       notKeyFile: '文件应为 {"keys": [{"key": "…", "value": "…"}]}，或 etcdctl get --write-out=json 的输出。',
       noKeys: "文件中没有键。",

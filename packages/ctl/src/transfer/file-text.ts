@@ -1,13 +1,14 @@
 /** Decodes an imported file. A file in a legacy encoding is refused, because its encoding can only be guessed. */
 
+import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
 import { ImportError } from "./import-error.js";
 
-/** Reads UTF-8 and UTF-16 (which Windows PowerShell writes), with or without a byte order mark. Throws `ImportError`. */
+/** Reads UTF-8, or UTF-16 with a byte order mark, which Windows PowerShell writes. Throws `ImportError`. */
 export function decodeFile(bytes: Uint8Array): string {
-  const encoding = encodingOf(bytes);
+  const encoding = getBOMEncoding(bytes) ?? "utf-8";
   const text = decodeOrUndefined(bytes, encoding, { stream: false });
   if (text === undefined) throw new ImportError({ kind: "encoding" }, lineOfInvalidByte(bytes, encoding));
-  // UTF-32 and most binary files decode without an error, but into text with zeros.
+  // UTF-32, UTF-16 without the mark and most binary files decode without an error, but into text with zeros.
   const zero = text.indexOf("\0");
   if (zero >= 0) throw new ImportError({ kind: "zeroByte" }, lineAt(text, zero));
   return text;
@@ -21,13 +22,6 @@ export function withLineFeeds(text: string): string {
 /** Counted from 1. */
 export function lineAt(text: string, offset: number): number {
   return text.slice(0, offset).split(/\r\n|\r|\n/).length;
-}
-
-/** These files begin with an ASCII character, so a zero byte shows UTF-16 and its byte order. Source: RFC 4627, section 3. */
-function encodingOf([first, second]: Uint8Array): string {
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
-  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return "utf-16be";
-  return "utf-8";
 }
 
 function decodeOrUndefined(

@@ -25,8 +25,9 @@ export const importCaveats: Readonly<Record<Caveat, string>> = {
 
 export const importWords: ImportWords = {
   importProblems: {
-    encoding: "The file is not valid UTF-8 or UTF-16 text. If it is in GBK or Windows-1252, save it as UTF-8.",
-    zeroByte: "The file contains a NUL character. Remove it, or save the file as UTF-8 if it is in UTF-32.",
+    encoding:
+      "The file is neither UTF-8 nor UTF-16 with a byte order mark. If it is in GBK or Windows-1252, save it as UTF-8.",
+    zeroByte: "The file contains a NUL character. Remove it, or save the file as UTF-8 if it is in UTF-16 or UTF-32.",
     tooLarge: "The file is larger than 256 MB. Split it, or restore a snapshot instead.",
     notKeyFile: 'Expected {"keys": [{"key": "…", "value": "…"}]}, or the output of etcdctl get --write-out=json.',
     noKeys: "The file contains no keys.",

@@ -35,8 +35,9 @@ test.each([
     { A: "1", B: "a#b=c", C: "x\ny\\t\\", D: "\\n $A\n#2", E: "", F: "", G: encodeText("$" + "{A}é") },
   ],
 ])("%s is read alike in every encoding, with every line ending, and without its name", async (name, text, expected) => {
+  const utf16 = () => Buffer.from(`\ufeff${text}`, "utf16le");
   const files = [text, `\ufeff${text}`, text.replaceAll("\n", "\r\n"), text.replaceAll("\n", "\r")];
-  for (const file of [...files, Buffer.from(`\ufeff${text}`, "utf16le"), Buffer.from(text, "utf16le").swap16()]) {
+  for (const file of [...files, utf16(), utf16().swap16()]) {
     expect(await values(name, file)).toEqual(expected);
     expect(await values("file.txt", file)).toEqual(expected);
   }

@@ -37,11 +37,11 @@ test.each([
   expect(file.jsonValueCount).toBe(1);
 });
 
-test("UTF-8 and UTF-16 are read with or without a byte order mark", () => {
-  for (const text of ["", "\ufeff"].map((mark) => mark + fileWith('{"key":"a","value":"é值"}'))) {
-    for (const file of [Buffer.from(text), Buffer.from(text, "utf16le"), Buffer.from(text, "utf16le").swap16()]) {
-      expect(read(file).entries[1]?.value).toBe(encodeText("é值"));
-    }
+test("UTF-8 is read with or without a byte order mark, and UTF-16 with one", () => {
+  const text = fileWith('{"key":"a","value":"é值\ufffd"}');
+  const utf16 = () => Buffer.from(`\ufeff${text}`, "utf16le");
+  for (const file of [text, `\ufeff${text}`, utf16(), utf16().swap16()]) {
+    expect(read(file).entries[1]?.value).toBe(encodeText("é值\ufffd"));
   }
 });
 
@@ -55,6 +55,8 @@ test("etcdctl's output is read with its empty values and 64-bit lease IDs", () =
 test.each([
   ["Windows-1252", Buffer.from(fileWith('{"key":"a","value":"caf\xe9"}'), "latin1"), "line 3: encoding"],
   ["GBK", Buffer.from(fileWith('{"key":"a","value":"\xc4\xe3\xba\xc3"}'), "latin1"), "line 3: encoding"],
+  ["UTF-16 without a mark", Buffer.from(fileWith('{"key":"a","value":"b"}'), "utf16le"), "line 1: zeroByte"],
+  ["a lone surrogate", Buffer.from(`\ufeff${fileWith('{"key":"a","value":"\ud800"}')}`, "utf16le"), "line 3: encoding"],
   ["--keys-only", etcdctl('{"key":"YQ==","version":1}'), "line 1: keysOnly"],
   ["plain text in etcdctl's format", etcdctl('{"key":"YQ==","value":"hello"}'), "line 1: notBase64 value"],
   ["kvs without etcdctl's header", '{"kvs":[{"key":"name","value":"text"}]}', "line 1: notKeyFile"],

@@ -3,8 +3,8 @@
 import { BootstrapError } from "../config/bootstrap-error.js";
 import { clusterSizeMax } from "../config/join-settings.js";
 import type { JoinConfig } from "../config/member-config.js";
+import { decodeTextFile } from "../config/text-file.js";
 import type { Disk, Env } from "../env.js";
-import { textOf } from "./exchange.js";
 import { isClusterSize } from "./messages.js";
 
 type SizeEnv = Pick<Env, "disk" | "logger">;
@@ -50,7 +50,10 @@ async function read(disk: Disk, source: JoinConfig["size"]): Promise<number> {
   if (source.kind === "fixed") return source.count;
   const bytes = await disk.readFile(source.path);
   if (bytes === undefined) throw new BootstrapError(`--cluster-size-file ${source.path} does not exist`);
-  const size = Number(/^\s*(\d+)\s*$/.exec(textOf(bytes))?.[1]);
+  const text = decodeTextFile(bytes, (why) => {
+    throw new BootstrapError(`cannot use --cluster-size-file ${source.path}: ${why}`);
+  });
+  const size = Number(/^\s*(\d+)\s*$/.exec(text)?.[1]);
   if (isClusterSize(size)) return size;
   throw new BootstrapError(`--cluster-size-file ${source.path} must hold one number from 1 to ${clusterSizeMax}`);
 }

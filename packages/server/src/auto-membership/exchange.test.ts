@@ -86,3 +86,9 @@ test("a missing or invalid token or size stops the start, and later the last val
     expect(size.value).toBe(3);
   }
 });
+
+test("the token and the size are read from files that Windows PowerShell has written", async () => {
+  const disk = { readFile: async (text) => Buffer.from(`\ufeff${text}\r\n`, "utf16le") };
+  expect(await readToken(disk, "a token of some length")).toBe("a token of some length");
+  expect((await ClusterSize.open({ disk }, { kind: "file", path: "3" })).value).toBe(3);
+});

@@ -6,6 +6,7 @@
 
 import { concatBytes, decodeUtf8, encodeUtf8, equalBytes } from "@etcd-ts/api";
 import { BootstrapError } from "../config/bootstrap-error.js";
+import { decodeTextFile } from "../config/text-file.js";
 import type { Digest, Disk, Env, ServedRequest } from "../env.js";
 import { readBody } from "../peers/body.js";
 import { type Contact, parseRequest, parseStatus, type Status, type StatusRequest } from "./messages.js";
@@ -107,7 +108,9 @@ export async function readToken(disk: Disk, path: string): Promise<string> {
   if (path === "") return "";
   const bytes = await disk.readFile(path);
   if (bytes === undefined) throw new BootstrapError(`--join-token-file ${path} does not exist`);
-  const token = textOf(bytes).trim();
+  const token = decodeTextFile(bytes, (why) => {
+    throw new BootstrapError(`cannot use --join-token-file ${path}: ${why}`);
+  }).trim();
   if (token.length >= tokenLengthMin) return token;
   throw new BootstrapError(`--join-token-file ${path} must hold a text of at least ${tokenLengthMin} characters`);
 }

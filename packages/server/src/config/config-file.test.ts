@@ -21,7 +21,6 @@ test.each([
   ["no-break spaces", clean.replaceAll(" ", "\u00a0").replaceAll("\n", "\u00a0\n")],
   ["byte order marks", Buffer.from(`\ufeff${clean.replace("data", "\ufeffdata")}`)],
   ["UTF-16 LE", utf16(`\ufeff${clean}`)],
-  ["UTF-16 LE without a mark", utf16(clean)],
   ["UTF-16 BE", utf16(`\ufeff${clean}`).swap16()],
   ["a Latin-1 comment", Buffer.concat([Buffer.from("# für\n", "latin1"), Buffer.from(clean)])],
   ["document markers and Ctrl-Z", `---\n${clean}---\n\u001a`],
@@ -33,6 +32,10 @@ test.each([
 
 test("a comment of another language is named as the cause", () => {
   expect(() => fromFile('// mine\n{"name": "m"}')).toThrow("remove the lines that begin with //");
+});
+
+test("UTF-16 without a byte order mark is refused, not guessed", () => {
+  for (const file of [utf16(clean), utf16(clean).swap16()]) expect(() => fromFile(file)).toThrow("save it as UTF-8");
 });
 
 test("a path in another encoding is refused, not misread", () => {

@@ -6,8 +6,9 @@
 
 import { hidden, isSecretFlag } from "@etcd-ts/cli";
 import { formatDuration, parseDuration } from "@etcd-ts/cli/go-values";
+import { legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
 import { isScalar, LineCounter, parseAllDocuments, visit } from "yaml";
-import { cleanConfigText, decodeConfigText } from "./config-text.js";
+import { cleanConfigText } from "./config-text.js";
 import type { Note } from "./environment.js";
 import { flagText, isBareNumber } from "./file-values.js";
 import { FlagValues, kindOf, withoutDays } from "./flag-values.js";
@@ -25,7 +26,9 @@ const flagOfPath: ReadonlyMap<string, string> = new Map([
 ]);
 
 export function readConfigFile(content: string | Uint8Array, notes: Note[]): Parsed<FlagValues> {
-  const root = parseRoot(cleanConfigText(typeof content === "string" ? content : decodeConfigText(content)));
+  // This is the Encoding Standard's "decode": UTF-8, unless a byte order mark says UTF-16. Invalid bytes become U+FFFD,
+  // which does no harm in a comment, and which `flagText` refuses in a value.
+  const root = parseRoot(cleanConfigText(typeof content === "string" ? content : legacyHookDecode(content)));
   if (root.kind === "refused") return root;
   const leaves: Leaves = new Map();
   collectLeaves(root.value, "", leaves);

@@ -1,8 +1,9 @@
 /** `--initial-root-password-file` turns authentication on before the member serves its first client. */
 
-import { decodeUtf8, isEtcdError } from "@etcd-ts/api";
+import { isEtcdError, sizeUtf8 } from "@etcd-ts/api";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
+import { decodeTextFile } from "../config/text-file.js";
 import type { Env } from "../env.js";
 import type { Member } from "../member/member.js";
 import { trustedOwnClient } from "../rpc/trusted-own-client.js";
@@ -20,9 +21,8 @@ export async function readRootPassword({ disk }: Pick<Env, "disk">, config: Memb
   };
   const bytes =
     (await disk.readFile(path).catch((error: Error) => refuse(error.message))) ?? refuse("it does not exist");
-  const text = decodeUtf8(bytes, 0, bytes.length) ?? refuse("it is not UTF-8");
-  const password = text.replace(/\r?\n$/, "");
-  const size = bytes.length - (text.length - password.length);
+  const password = decodeTextFile(bytes, refuse).replace(/\r?\n$/, "");
+  const size = sizeUtf8(password);
   return size > 0 && size <= passwordBytesMax
     ? password
     : refuse(`the password must have 1 to ${passwordBytesMax} bytes`);
