@@ -2,8 +2,9 @@
  * Name resolution as Go's `net` package does it: the hosts file, then the servers and search list of resolv.conf.
  *
  * Neither of Node's resolvers will do. `dns.lookup` blocks a thread of the pool that also serves disk I/O, so two
- * unanswered names stall all others and the exit of the process. `dns.Resolver` ignores the search list and keeps the
- * process alive. Lookups made here run in the background: a caller that has nothing else open uses `inForeground`.
+ * unanswered names stall all others and the exit of the process. `dns.Resolver` keeps the process alive, and takes a
+ * referral for a name without records: see docs/internals/transport.md. Lookups made here run in the background: a
+ * caller that has nothing else open uses `inForeground`.
  */
 
 import { getServers, promises as nodeDns } from "node:dns";
