@@ -26,7 +26,7 @@ export async function complaints(site: Site): Promise<string[]> {
   const { output } = await site.etcdctl("ours", ["doctor", "--write-out=json"]);
   if (!output.startsWith("{")) return [output];
   const { members, checks } = JSON.parse(output) as Diagnosis;
-  // Doctor cannot vouch for the backups of an earlier release: see docs/operations/upgrading-from-older.md.
+  // Doctor cannot vouch for the backups of an earlier release: see docs/operations/upgrading.md.
   const isUpgraded = site.members.every(({ release }) => release === repository);
   const found = checks
     .filter(({ message }) => isUpgraded || !message.includes("takes the backups with a version before 1.2"))

@@ -80,7 +80,7 @@ async function runSeed(seed: number, { rounds, faults, earlier }: Plan): Promise
   try {
     if (earlier !== undefined) {
       for (const machine of site.machines) machine.release = resolve(earlier);
-      // Encrypted files of release 85653a8c have no proof of their cluster: see docs/operations/upgrading-from-older.md.
+      // Encrypted files of release 85653a8c have no proof of their cluster: see docs/operations/upgrading.md.
       if (site.recipient !== undefined) site.historiesMax = 2;
     }
     for (const { service } of [...site.members, ...site.proxies]) service.start();
