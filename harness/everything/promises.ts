@@ -6,7 +6,6 @@ import type { Etcd } from "@etcd-ts/client";
 import { keysOf, restoredStateOf } from "../backups/state.js";
 import { until } from "../cluster/cluster.js";
 import { readExposition } from "../measurement/exposition.js";
-import { repository } from "../repository.js";
 import { loadPrefix, type Programs } from "./programs.js";
 import type { Machine, Site } from "./site.js";
 
@@ -26,10 +25,7 @@ export async function complaints(site: Site): Promise<string[]> {
   const { output } = await site.etcdctl("ours", ["doctor", "--write-out=json"]);
   if (!output.startsWith("{")) return [output];
   const { members, checks } = JSON.parse(output) as Diagnosis;
-  // Doctor cannot vouch for the backups of an earlier release: see docs/operations/upgrading.md.
-  const isUpgraded = site.members.every(({ release }) => release === repository);
   const found = checks
-    .filter(({ message }) => isUpgraded || !message.includes("takes the backups with a version before 1.2"))
     .filter(({ check, severity }) => ["warning", "critical"].includes(severity) && !unrelatedChecks.includes(check))
     .map(({ check, message }) => `${check}: ${message}`);
   const voters = members.flatMap(({ name, isLearner }) => (isLearner ? [] : name)).sort();
@@ -117,7 +113,7 @@ export async function backupsRestore(site: Site, root: Etcd, draw: (count: numbe
   const reported = await backupCatchesUp(site, root);
   return Repository.use(site.backupUrl, { identityFile: site.file("identity") }, async (backups) => {
     const histories = await listBackups(backups);
-    assert.ok(histories.length <= site.historiesMax, `one cluster has ${histories.length} backup histories`);
+    assert.ok(histories.length <= 1, `one cluster has ${histories.length} backup histories`);
     const ranges = histories.flatMap(({ id, ranges }) => ranges.map((range) => ({ ...range, history: id })));
     const drawn = ranges[draw(ranges.length)] ?? assert.fail("the store offers nothing");
     const points = [

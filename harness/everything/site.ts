@@ -60,8 +60,6 @@ export class Site {
   readonly proxies: readonly { readonly url: string; readonly service: Service }[];
   /** Undefined when backups are not encrypted. */
   readonly recipient: string | undefined;
-  /** How many backup histories the cluster may have. */
-  historiesMax = 1;
   readonly #authority: Authority | OpensslAuthority;
   readonly #files: CertificateFiles;
   readonly #clients: Etcd[] = [];

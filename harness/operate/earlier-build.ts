@@ -5,16 +5,17 @@ import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { repository } from "../repository.js";
 
-export type Release = "004d604" | "b0a6836";
+/** 1.5, from which a running cluster upgrades. */
+export const previousRelease = "4df4c37f";
 export const release110 = "78a3b1eb";
 
 /** Laid out like this repository. */
-export function releaseDirectory(release: Release | typeof release110): string {
+export function releaseDirectory(release: string): string {
   return join(repository, "build/earlier", release);
 }
 
 /** Takes minutes, once. */
-export function buildRelease(release: Release | typeof release110): void {
+export function buildRelease(release: string): void {
   const directory = releaseDirectory(release);
   if (existsSync(join(directory, "built"))) return;
   mkdirSync(directory, { recursive: true });

@@ -6,15 +6,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePorts } from "../ports.js";
 import { foreignPrograms, repository } from "../repository.js";
-import { type Release, releaseDirectory } from "./earlier-build.js";
+import { previousRelease, releaseDirectory } from "./earlier-build.js";
 
-/** Older Go etcd is there after `tests/interop/build.sh debian 3.5 3.6`, an earlier release after `buildRelease`. */
-export type Kind = "ours" | Release | "go" | "go3.4" | "go3.5" | "go3.6";
+/** Older Go etcd is there after `tests/interop/build.sh debian 3.5 3.6`, the previous release after `buildRelease`. */
+export type Kind = "ours" | "previous" | "go" | "go3.4" | "go3.5" | "go3.6";
 
 const programs: Readonly<Record<Kind, readonly [string, ...string[]]>> = {
   ours: [process.execPath, join(repository, "bin/etcd")],
-  "004d604": [process.execPath, join(releaseDirectory("004d604"), "bin/etcd")],
-  b0a6836: [process.execPath, join(releaseDirectory("b0a6836"), "bin/etcd")],
+  previous: [process.execPath, join(releaseDirectory(previousRelease), "bin/etcd")],
   go: [join(foreignPrograms, "server")],
   "go3.4": [join(foreignPrograms, "debian/etcd")],
   "go3.5": [join(foreignPrograms, "etcd-3.5")],

@@ -1,12 +1,12 @@
 /** Members of several versions in one cluster: of Go etcd 3.6 and 3.7, and of an earlier build of ours. */
 
 import { execFileSync } from "node:child_process";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
 import { Load } from "../cluster/load.js";
 import { repository } from "../repository.js";
-import { buildRelease, type Release } from "./earlier-build.js";
+import { buildRelease, previousRelease } from "./earlier-build.js";
 import { etcdctl } from "./listening.js";
 import { ourTool } from "./our-tool.js";
 import { type Kind, Program } from "./program.js";
@@ -71,20 +71,10 @@ async function downAndUp(kind: Kind): Promise<string> {
   return seen.join(", ");
 }
 
-const refusals: Readonly<Record<Release, RegExp>> = { "004d604": /CURRENT/, b0a6836: /written by a newer build/ };
-
-/** Whether the release refuses the migrated directory of a stopped member, and leaves its files. */
-async function refusesOurData(release: Release, member: Program, cluster: Record<string, string>): Promise<boolean> {
-  const files = (): string => readdirSync(member.dataDirectory, { recursive: true }).sort().join();
-  const before = files();
-  const end = await member.start(cluster, { as: release }).ended();
-  return end === "exit 1" && refusals[release].test(member.reason) && files() === before;
-}
-
-/** A release is replaced by this build and comes back, member by member, while clients write through all of them. */
-async function upgradeAndBack(release: Release): Promise<string> {
-  buildRelease(release);
-  const members = await Promise.all(["m1", "m2", "m3"].map((name) => Program.place(release, name)));
+/** The previous release is replaced by this build and comes back, member by member, while clients write through all of them. */
+async function upgradeAndBack(): Promise<string> {
+  buildRelease(previousRelease);
+  const members = await Promise.all(["m1", "m2", "m3"].map((name) => Program.place("previous", name)));
   const cluster = { "initial-cluster": members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",") };
   for (const member of members) member.start(cluster);
   for (const member of members) await member.ready();
@@ -95,15 +85,9 @@ async function upgradeAndBack(release: Release): Promise<string> {
   load.start();
   const seen: string[] = [];
   try {
-    for (const as of ["ours", release] as const) {
+    for (const as of ["ours", "previous"] as const) {
       for (const member of members) {
         await member.stop();
-        if (as === release) {
-          if (!(await refusesOurData(release, member, cluster)))
-            return `${member.name} was not refused: ${member.reason}`;
-          // The release imports Go etcd's format.
-          execFileSync(join(repository, "bin/etcdutl"), ["convert", "--data-dir", member.dataDirectory]);
-        }
         if (!(await member.start(cluster, { as }).ready())) return `${member.name} as ${as}: ${member.reason}`;
         await load.more(100);
       }
@@ -146,12 +130,12 @@ async function newerData(): Promise<string> {
 }
 
 export const versionRows: readonly Row[] = [
-  ...(["004d604", "b0a6836"] as const).map((release) => ({
-    name: `release ${release}, this build, and back, under load`,
-    observe: () => upgradeAndBack(release),
-    expected: `ours: replaced, ${release}: replaced, nothing is lost, all hold the same`,
+  {
+    name: "the previous release, this build, and back, under load",
+    observe: upgradeAndBack,
+    expected: "ours: replaced, previous: replaced, nothing is lost, all hold the same",
     isOurs: true,
-  })),
+  },
   {
     name: "data of a newer build",
     observe: newerData,

@@ -78,11 +78,7 @@ async function runSeed(seed: number, { rounds, faults, earlier }: Plan): Promise
   const run = { site, clients, draw, root, instances, programs: new Programs(site) };
   let passed = 0;
   try {
-    if (earlier !== undefined) {
-      for (const machine of site.machines) machine.release = resolve(earlier);
-      // Encrypted files of release 85653a8c have no proof of their cluster: see docs/operations/upgrading.md.
-      if (site.recipient !== undefined) site.historiesMax = 2;
-    }
+    if (earlier !== undefined) for (const machine of site.machines) machine.release = resolve(earlier);
     for (const { service } of [...site.members, ...site.proxies]) service.start();
     await promises.becomesWhole(site);
     await run.programs.start(run.root);
