@@ -1,7 +1,7 @@
 /** The only member has damaged data and no backup. packages/server/src/salvage/ tests the kinds of damage. */
 
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster } from "../../harness/cluster/cluster.js";
@@ -56,4 +56,16 @@ test("damage that would keep the member from starting is not accepted, and a sal
   ]);
   expect(header.revision).toBeGreaterThan(1_000_000_000);
   await expect(kv.get("key", { revision: 3 })).rejects.toThrow("compacted");
+});
+
+test("a byte order mark is no part of the new root password, and a legacy encoding is refused", () => {
+  const directory = mkdtempSync(`${tmpdir()}/etcd-salvage-`);
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const outputWith = (content) => {
+    writeFileSync(`${directory}/password`, content);
+    const flags = [`--data-dir=${directory}/data`, `--root-password-file=${directory}/password`];
+    return etcdutl("salvage", `${directory}/salvaged.db`, ...flags).output;
+  };
+  expect(outputWith("\ufeff\n")).toContain("must be a password of 1 to 72 bytes");
+  expect(outputWith(Buffer.from("sécret", "latin1"))).toContain("save it as UTF-8");
 });

@@ -25,6 +25,7 @@ export { flagNames, flagTable } from "./config/flags.js";
 export { configFromFlags, loadConfig } from "./config/load-config.js";
 export type { MemberConfig, TlsFiles, TlsVersion } from "./config/member-config.js";
 export { parseUrlList } from "./config/member-url.js";
+export { decodeTextFile } from "./config/text-file.js";
 export {
   type Batch,
   checksumsTable,

@@ -1,5 +1,5 @@
 import { badArguments, type Command, type FlagValues, type Invocation, stringFlag } from "@etcd-ts/cli";
-import { type MemberConfig, type SalvageFinding, salvage } from "@etcd-ts/server/internal";
+import { decodeTextFile, type MemberConfig, type SalvageFinding, salvage } from "@etcd-ts/server/internal";
 import { directoriesOf } from "./data-directory.js";
 import { bytesText } from "./message-text.js";
 import { parentOf, type ToolEnv } from "./tool-env.js";
@@ -105,8 +105,10 @@ async function passwordIn({ disk }: ToolEnv, path: string): Promise<Uint8Array |
   if (path === "") return undefined;
   const bytes = await disk.readFile(path);
   if (bytes === undefined) throw new Error(`open ${path}: no such file or directory`);
-  const end = bytes.findIndex((byte) => byte === 0x0a || byte === 0x0d);
-  const password = end < 0 ? bytes : bytes.subarray(0, end);
+  const text = decodeTextFile(bytes, (why) => {
+    throw badArguments(`cannot use --root-password-file ${path}: ${why}`);
+  });
+  const password = new TextEncoder().encode(text.replace(/[\r\n].*/s, ""));
   if (password.length > 0 && password.length <= passwordBytesMax) return password;
   throw badArguments(`the first line of ${path} must be a password of 1 to ${passwordBytesMax} bytes`);
 }
