@@ -44,7 +44,7 @@ test("of two survivors of Go etcd, one is removed for --max-learners, and the ot
   await Promise.all(rest.slice(2).map((node) => node.stop("SIGKILL")));
   const { exit, out, error } = await nodes.run([ours], ["recover", "--lost=m4,m5,m6", "--apply"]);
   expect(exit, error).toBe(0);
-  const [, name] = /(m[23]) \(voter \w+\) is removed, because its release/.exec(out);
+  const [, name] = /(m[23]) \(voter \w+ at \S+\) is removed, because its release/.exec(out);
   const kept = rest.find((node) => node.name !== name);
   expect(out).toContain(`${kept.name} is a voter again`);
   expect(out).toContain(`etcdctl member add ${name} `);

@@ -6,7 +6,6 @@
 import {
   absenceHeader,
   type ClusterReport,
-  labelOf,
   type MemberView,
   type Probe,
   type ReportedMember,
@@ -20,19 +19,20 @@ import { advertisedUrlsMax } from "../doctor/survey.js";
 import { getResponse, type HttpResponse } from "../member-http.js";
 import { goAlertText } from "../unreachable.js";
 
-/** A URL at which nothing responds, or a process that says that it has no data, gives neither `probe` nor `warning`. */
-export interface PeerPort {
-  readonly id: string;
-  /** The member has responded, with data of this cluster. */
-  readonly probe?: Probe;
-  /** Something has responded that may or may not be the member. */
-  readonly warning?: string;
-  /** A TLS server has refused the operator's certificate, as a running member would. */
-  readonly isRunning?: boolean;
-}
+/** What was found at one peer URL of a silent member. */
+export type PeerPort = { readonly member: ReportedMember; readonly url: string } & Finding;
 
-/** How `goAlertText` begins. */
-const tlsAlert = "remote error: tls:";
+type Finding =
+  /** Nothing responds, or a process that says that it has no data. */
+  | { readonly kind: "absent" }
+  /** The member has responded, with data of this cluster. */
+  | { readonly kind: "member"; readonly probe: Probe }
+  /** A TLS server has refused the operator's certificate, as a running member would. */
+  | { readonly kind: "refuses-certificate"; readonly reason: string }
+  /** Something has responded that may or may not be the member. */
+  | { readonly kind: "doubtful"; readonly reason: string };
+
+const absent: Finding = { kind: "absent" };
 
 /** Never rejects. */
 export function askPeerPorts(report: ClusterReport, connected: Connected): Promise<readonly PeerPort[]> {
@@ -45,39 +45,44 @@ export function askPeerPorts(report: ClusterReport, connected: Connected): Promi
     targets.slice(0, advertisedUrlsMax).map(async ({ member, url }): Promise<PeerPort> => {
       const base = httpUrlOf(url, connected);
       const get = (path: string): Promise<HttpResponse> => getResponse(new ZonedUrl(path, base), options);
-      const found = base && (await identify(member, report, get).catch(doubtIn));
-      if (typeof found !== "string") return { id: member.id, ...(found && { probe: found }) };
-      const warning = `${labelOf(member)} may still run, because something responds at its peer URL ${url} (${found}). Check on that machine that the member is stopped.`;
-      return { id: member.id, warning, isRunning: found.startsWith(tlsAlert) };
+      const finding = base === undefined ? absent : await identify(member, report, get).catch(findingIn);
+      return { member, url, ...finding };
     }),
   );
 }
 
-/** A string says why the response proves nothing. */
 async function identify(
   { id }: ReportedMember,
   { clusterId, members }: ClusterReport,
   get: (path: string) => Promise<HttpResponse>,
-): Promise<Probe | string | undefined> {
+): Promise<Finding> {
   const { status, headers, text } = await get("/members/view");
-  if (status === 503 && waitsToJoin({ code: headers[absenceHeader]?.toString(), error: text })) return undefined;
-  if (status !== 200 && status !== 404) return `HTTP status ${status}`;
+  if (status === 503 && waitsToJoin({ code: headers[absenceHeader]?.toString(), error: text })) return absent;
+  if (status !== 200 && status !== 404) return doubtful(`HTTP status ${status}`);
   const view = status === 200 ? (JSON.parse(text) as MemberView) : undefined;
   const list = view?.clusterId === undefined ? await get("/members") : undefined;
   const isOfCluster =
     view?.clusterId === clusterId || list?.headers["x-etcd-cluster-id"] === BigInt(clusterId).toString(16);
-  if (!isOfCluster) return "it does not name this cluster";
-  if (view !== undefined && view.id !== id) return "it is another member";
+  if (!isOfCluster) return doubtful("it does not name this cluster");
+  if (view !== undefined && view.id !== id) return doubtful("it is another member");
   // A member that starts again without its data has the same ids. It has neither a later term nor client URLs.
-  if (!(view === undefined ? list?.text.includes('"clientURLs":["') : view.term > 1)) return "it seems to have no data";
+  const hasData = view === undefined ? list?.text.includes('"clientURLs":["') : view.term > 1;
+  if (!hasData) return doubtful("it seems to have no data");
   // Go etcd does not say which member it is, and a proxy may lead to a survivor.
   const mayBeSurvivor = members.some(({ probe }) => probe.kind === "responded" && probe.view === undefined);
-  return view === undefined && mayBeSurvivor ? "it is some member of this cluster" : { kind: "responded", view };
+  if (view === undefined && mayBeSurvivor) return doubtful("it is some member of this cluster");
+  return { kind: "member", probe: { kind: "responded", view } };
 }
 
-function doubtIn(error: NodeJS.ErrnoException): string | undefined {
-  if (error.syscall === "connect" || unreachableCodes.includes(error.code ?? "")) return undefined;
-  if (error instanceof SyntaxError || error instanceof TypeError) return "its response is not that of a member";
+function findingIn(error: NodeJS.ErrnoException): Finding {
+  if (error.syscall === "connect" || unreachableCodes.includes(error.code ?? "")) return absent;
+  if (error instanceof SyntaxError || error instanceof TypeError)
+    return doubtful("its response is not that of a member");
   const text = textOf(error).trim();
-  return goAlertText(text) ?? text;
+  const alert = goAlertText(text);
+  return alert === undefined ? doubtful(text) : { kind: "refuses-certificate", reason: alert };
+}
+
+function doubtful(reason: string): Finding {
+  return { kind: "doubtful", reason };
 }

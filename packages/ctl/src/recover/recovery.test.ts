@@ -91,15 +91,17 @@ const replica = { ...up("4", { replica: {} }), isLearner: true };
 
 test("the plan says that a replica which is the source stays a voter", () => {
   expect(planOf(replica, down("1"))).toContain(
-    "(replica 4) is the source, and leads. It becomes a voter, and stays one.",
+    "(replica 4 at unix://p4) is the source, and will lead. It becomes a voter, and stays one.",
   );
 });
 
 test("the plan names a survivor that it removes, and warns that it may hold more", () => {
   const earlier = up("2", { log: undefined });
   const text = planOf(up("1"), earlier, down("3"), down("5"), replica);
-  expect(text).toContain("m2 (voter 2) is removed, because its release does not start beyond --max-learners.");
-  expect(text).toContain("m4 (replica 4) stays a replica.");
+  expect(text).toContain(
+    "m2 (voter 2 at unix://p2) is removed, because its release does not start beyond --max-learners.",
+  );
+  expect(text).toContain("m4 (replica 4 at unix://p4) stays a replica.");
   expect(text).toContain("Warning: m2 may hold writes that the source lacks");
 });
 
@@ -139,12 +141,12 @@ test.each([
   ["one of two voters", [up("1"), down("2")], "No acknowledged write is lost."],
   ["two of four voters", [up("1"), up("2"), down("3"), down("4")], "No acknowledged write is lost."],
   ["a voter with entries to apply", [up("1", { appliedIndex: 8 }), down("2")], "is lost, unless one of those entries"],
-  ["one of three voters", [up("1"), down("2"), down("3")], "Any later writes are lost."],
-  ["the replica of one voter", [replica, down("1")], "Any later writes are lost."],
+  ["one of three voters", [up("1"), down("2"), down("3")], "Any other writes are lost."],
+  ["the replica of one voter", [replica, down("1")], "Any other writes are lost."],
   [
     "a voter and a quarantined one of four",
     [up("1"), up("2", { isQuarantined: true }), down("3"), down("4")],
-    "Any later",
+    "Any other",
   ],
 ])("the plan says what is lost if the survivors are %s", (_, members, sentence) => {
   expect(planOf(...members)).toContain(sentence);
@@ -174,4 +176,37 @@ test.each([
   const survey = await surveyCluster(connectedTo([endpoint], { tls: { cert: "a certificate" } }), () => {});
   expect(JSON.stringify(checkAvailability(survey, { state: survey.state, words: diagnosisWords }))).toContain(advice);
   expect(survey.given[0].wantsCredentials).toBe(!isRoot);
+});
+
+test("the plan gives no revision to entries that are not known to be committed", () => {
+  const source = up("1", { committedIndex: 7, appliedIndex: 6 });
+  const survey = { ...surveyOf([source, down("2"), down("3")]), backups: { history: "87a6429a", revision: 6 } };
+  const text = planText(planRecovery(survey), survey);
+  expect(text).toContain("up to revision 5, and the committed entries that m1 has not applied yet (1).");
+  expect(text).toContain("not known to be committed (2). They are applied under new revisions");
+  // Revision 6 may be a write that the lost members have committed in place of those entries.
+  expect(text).toContain("The backups reach revision 6.");
+  expect(planOf(up("1"), down("2"), down("3"))).toContain("up to revision 5. Any other writes are lost.");
+});
+
+test.each([
+  [["1"], "1 voter, and survives no failure of a voter"],
+  [["1", "2"], "2 voters, and survives no failure of a voter"],
+  [["1", "2", "3"], "3 voters, and survives the failure of 1"],
+])("the last line says how many failures the voters %j survive", (ids, sentence) => {
+  const last = { source: "1", keptRevision: 5, revision: 99, demoted: ids.slice(1), removed: [down("7")] };
+  const members = [...ids.map((id) => ({ ...up(id), isLearner: id !== "1" })), replica];
+  const text = resultText({ ...surveyOf(members), last });
+  expect(text.split("\n").at(-2)).toBe(`The cluster now has ${sentence}.`);
+  expect(text).toContain("A later write was kept only if it had reached the log of m1");
+});
+
+test("an endpoint that never responds does not hold up the plan", async () => {
+  const hung = createServer((request, response) => request.method === "GET" && response.destroy());
+  await once(hung.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void hung.close());
+  const endpoints = [`http://127.0.0.1:${hung.address().port}`, await portWith(() => surveyOf([up("1"), down("2")]))];
+  const lines = [];
+  await new Recovery({ out: (line) => lines.push(line) }, connectedTo(endpoints)).run({ applies: false });
+  expect(lines[0]).toContain("m2 (voter 2 at unix://p2) is lost");
 });

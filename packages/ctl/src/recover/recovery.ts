@@ -14,8 +14,8 @@ import {
 import { badArguments, ExitCode, ExitError } from "@etcd-ts/cli";
 import type { Connected, Context } from "../context.js";
 import { callRoute } from "./route.js";
-import { type Surveyed, surveyForRecovery } from "./survey.js";
-import { applyAdvice, planText, resultText, silenceText } from "./texts.js";
+import { type Surveyed, type SurveyedCluster, surveyForRecovery } from "./survey.js";
+import { applyAdvice, planText, resultText, silenceText, toleranceText } from "./texts.js";
 
 export interface RecoveryOptions {
   readonly lost: readonly string[] | undefined;
@@ -40,18 +40,20 @@ export class Recovery {
   }
 
   async run({ lost, applies }: RecoveryOptions): Promise<void> {
-    const { endpoint, survey, plan, warnings, running = [] } = await this.#plan(lost);
+    const { endpoint, survey, plan, peerPorts } = await this.#plan(lost);
     if (plan.kind === "refused") {
       if (plan.code !== "quorum" || !isResumed(survey, lost)) throw new ExitError(ExitCode.error, plan.reason);
       if (applies) return this.#finish({ endpoint, survey });
       const waiting = waitingIn(survey).map(labelOf).join(", ");
       const rest =
         waiting && `These members were voters, and wait to be promoted: ${waiting}. To do that, add --apply.\n`;
-      return this.#io.out(`The cluster has been recovered.\n${rest}`);
+      const voterCount = survey.report.members.filter(({ isLearner }) => !isLearner).length;
+      return this.#io.out(`The cluster has been recovered.\n${rest}${toleranceText(voterCount)}\n`);
     }
-    this.#io.out(planText(plan, survey, warnings));
+    this.#io.out(planText(plan, survey, peerPorts));
+    const running = peerPorts.filter(({ kind }) => kind === "refuses-certificate").map(({ member }) => member);
     if (running.length > 0) {
-      const reason = `a TLS server still runs at the peer URL of ${running.map(labelOf).join(", ")}`;
+      const reason = `a TLS server still runs at the peer URL of ${[...new Set(running)].map(labelOf).join(", ")}`;
       const advice = "check the certificates and the network, and stop only a member that you mean to give up";
       throw new ExitError(ExitCode.error, `${reason}, so nothing was changed; ${advice}`);
     }
@@ -73,7 +75,9 @@ export class Recovery {
     await this.#finish({ endpoint, survey: recovered });
   }
 
-  async #plan(lost: RecoveryOptions["lost"]): Promise<Surveyed & { readonly plan: RecoveryPlan | RecoveryRefusal }> {
+  async #plan(
+    lost: RecoveryOptions["lost"],
+  ): Promise<SurveyedCluster & { readonly plan: RecoveryPlan | RecoveryRefusal }> {
     const deadline = performance.now() + tooSoonMsMax;
     for (let shown = ""; ; await delay(resurveyMs)) {
       const surveyed = await surveyForRecovery(this.#connected);

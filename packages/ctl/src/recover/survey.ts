@@ -6,7 +6,6 @@ import {
   formatId,
   labelOf,
   type MemberView,
-  type RecoveryResponse,
   type RecoverySurvey,
   type ReportedMember,
 } from "@etcd-ts/api";
@@ -16,70 +15,87 @@ import { type EndpointProbe, httpUrlOf, probeEndpoint, probeHttp } from "../doct
 import { askPeerPorts, type PeerPort } from "./peer-ports.js";
 import { callRoute } from "./route.js";
 
+/** A survey, and the endpoint of the member that has made it. */
 export interface Surveyed {
-  /** The survey is from the member at this endpoint. That is the source, if there is one. */
   readonly endpoint: string;
   readonly survey: RecoverySurvey;
-  /** Signs of life of silent members that are too doubtful for a refusal. */
-  readonly warnings?: readonly string[];
-  /** The silent members at whose peer URL a TLS server runs. */
-  readonly running?: readonly ReportedMember[];
+}
+
+/** The survey is that of the source, if there is one. */
+export interface SurveyedCluster extends Surveyed {
+  /** What was found at the peer URLs of the members that are still silent. */
+  readonly peerPorts: readonly PeerPort[];
+}
+
+interface Failure {
+  readonly endpoint: string;
+  readonly reason: string;
 }
 
 /** Clusters have up to nine members, with one or two URLs each. */
 const advertisedUrlsMax = 64;
 
-export async function surveyForRecovery(connected: Connected): Promise<Surveyed> {
-  const { endpoints } = connected;
+export async function surveyForRecovery(connected: Connected): Promise<SurveyedCluster> {
   const abandon = new AbortController();
-  const arrived: Surveyed[] = [];
+  const requests = connected.endpoints.map((endpoint) => requestSurvey(endpoint, connected, abandon.signal));
   try {
-    const first = await firstSurvey(endpoints, connected, { arrived, signal: abandon.signal });
+    const { report: firstReport } = (await firstSurvey(requests)).survey;
     // The survivors may reach fewer members than this machine does, and they get no view from Go etcd.
-    const unseen = first.survey.report.members.filter(({ probe }) => probe.view === undefined);
+    const unseen = firstReport.members.filter(({ probe }) => probe.view === undefined);
     const advertised = unseen.flatMap(({ clientUrls }) => clientUrls).slice(0, advertisedUrlsMax);
     const [probes, others, ports] = await Promise.all([
-      probesAt(endpoints, connected),
+      probesAt(connected.endpoints, connected),
       probesAt(advertised, connected),
-      askPeerPorts(first.survey.report, connected),
+      askPeerPorts(firstReport, connected),
     ]);
-    const given = [...probes, ...arrived.map((each) => ({ ...each, view: ownView(each), report: each.survey.report }))];
-    await refuseSeveralClusters(given, first.survey.report, connected);
-    const { endpoint, survey } = await atSource(arrived, connected);
+    // The endpoint of a lost member would hold the command up, so only the surveys that have arrived by now count.
+    const surveys = (await resolvedSoFar(requests)).filter(isSurveyed);
+    const given = [...probes, ...surveys.map(asProbe)];
+    await refuseSeveralClusters(given, firstReport, connected);
+    const { endpoint, survey } = await surveyOfSource(surveys, connected);
     const report = withViews(survey.report, given, others, ports);
-    const silent = report.members.filter(({ probe }) => probe.kind !== "responded");
-    const warnings = ports.flatMap(({ id, warning }) => (silent.some((each) => each.id === id) && warning) || []);
-    const running = silent.filter((member) => ports.some(({ id, isRunning }) => id === member.id && isRunning));
-    return { endpoint, survey: { ...survey, report }, warnings, running };
+    const silentIds = report.members.filter(({ probe }) => probe.kind !== "responded").map(({ id }) => id);
+    const peerPorts = ports.filter(({ member }) => silentIds.includes(member.id));
+    return { endpoint, survey: { ...survey, report }, peerPorts };
   } finally {
     abandon.abort();
   }
 }
 
-/** Each survey is added to `arrived`, also after the first. */
-async function firstSurvey(
-  endpoints: readonly string[],
+/** Never rejects. */
+async function requestSurvey(
+  endpoint: string,
   connected: Connected,
-  { arrived = [], signal }: { readonly arrived?: Surveyed[]; readonly signal?: AbortSignal },
-): Promise<Surveyed> {
-  const failures: { readonly endpoint: string; readonly response: RecoveryResponse }[] = [];
-  const surveys = endpoints.map(async (endpoint) => {
-    const response = await callRoute(endpoint, { action: "survey" }, connected, signal);
-    if (response.kind === "survey") return arrived[arrived.push({ endpoint, survey: response }) - 1] as Surveyed;
-    failures.push({ endpoint, response });
-    throw new Error("no survey");
-  });
-  return Promise.any(surveys).catch(() => {
-    const lines = failures.map(
-      ({ endpoint, response }) => `\n  ${endpoint}: ${"reason" in response && response.reason}`,
-    );
+  signal?: AbortSignal,
+): Promise<Surveyed | Failure> {
+  const response = await callRoute(endpoint, { action: "survey" }, connected, signal);
+  if (response.kind === "survey") return { endpoint, survey: response };
+  return { endpoint, reason: "reason" in response ? response.reason : "its response is no survey" };
+}
+
+function isSurveyed(result: Surveyed | Failure): result is Surveyed {
+  return "survey" in result;
+}
+
+/** Resolves as soon as one request has brought a survey. */
+async function firstSurvey(requests: readonly Promise<Surveyed | Failure>[]): Promise<Surveyed> {
+  const surveys = requests.map((request) => request.then((each) => (isSurveyed(each) ? each : Promise.reject(each))));
+  return Promise.any(surveys).catch(({ errors }: AggregateError) => {
+    const lines = errors.map(({ endpoint, reason }: Failure) => `\n  ${endpoint}: ${reason}`);
     throw new ExitError(ExitCode.error, `no survivor has given its view of the cluster:${lines.sort().join("")}`);
   });
 }
 
-async function atSource(arrived: readonly Surveyed[], connected: Connected): Promise<Surveyed> {
+/** The values of the promises that have resolved already. It does not wait for the others. */
+async function resolvedSoFar<Value>(promises: readonly Promise<Value>[]): Promise<readonly Value[]> {
+  const values = await Promise.all(promises.map((promise) => Promise.race([promise, undefined])));
+  return values.filter((value) => value !== undefined);
+}
+
+/** The source may be a member that is not among the endpoints. */
+async function surveyOfSource(surveys: readonly Surveyed[], connected: Connected): Promise<Surveyed> {
   const logOf = (each: Surveyed) => ownView(each)?.log ?? { lastTerm: 0, lastIndex: 0 };
-  const best = arrived.reduce((one, other) =>
+  const best = surveys.reduce((one, other) =>
     (logOf(other).lastTerm - logOf(one).lastTerm || logOf(other).lastIndex - logOf(one).lastIndex) > 0 ? other : one,
   );
   const source = chooseSource(best.survey.report);
@@ -87,16 +103,20 @@ async function atSource(arrived: readonly Surveyed[], connected: Connected): Pro
   // A member that has caught up with a leader will do, since at most promotions are left.
   if (ownView(best)?.leader !== "0" && logOf(best).lastTerm === source.probe.view?.log?.lastTerm) return best;
   const isSource = ({ survey }: Surveyed): boolean => survey.report.servedBy === source.id;
-  const known = arrived.find(isSource);
+  const known = surveys.find(isSource);
   if (known !== undefined) return known;
   // The password must not travel in the clear if the operator has chosen TLS.
   const isSecure = (endpoint: string): boolean => httpUrlOf(endpoint, connected)?.protocol === "https:";
   const urls = source.clientUrls.filter((url) => isSecure(url) || !isSecure(best.endpoint));
-  const found = await Promise.all(urls.map((url) => firstSurvey([url], connected, {}).catch(() => undefined)));
-  const reached = found.find((each) => each !== undefined && isSource(each));
+  const found = await Promise.all(urls.map((url) => requestSurvey(url, connected)));
+  const reached = found.filter(isSurveyed).find(isSource);
   if (reached !== undefined) return reached;
   const tried = `${labelOf(source)} has the best log, but does not respond at ${urls.join(", ") || "a known URL"}`;
   throw new ExitError(ExitCode.error, `${tried}; add its client URL to --endpoints`);
+}
+
+function asProbe(surveyed: Surveyed): EndpointProbe {
+  return { endpoint: surveyed.endpoint, view: ownView(surveyed), report: surveyed.survey.report };
 }
 
 function ownView({ survey: { report } }: Surveyed): MemberView | undefined {
@@ -139,7 +159,8 @@ function withViews(
   const members = report.members.map((member): ReportedMember => {
     const view = member.probe.view ?? [...given, ...others].find(({ view }) => view?.id === member.id)?.view;
     if (view !== undefined) return { ...member, probe: { kind: "responded", view } };
-    return { ...member, probe: ports.find(({ id, probe }) => id === member.id && probe)?.probe ?? member.probe };
+    const port = ports.find((each) => each.member.id === member.id && each.kind === "member");
+    return port?.kind === "member" ? { ...member, probe: port.probe } : member;
   });
   const outsiders = [...new Map(given.map((each) => [each.view?.id, each])).values()].flatMap(
     ({ endpoint, view }): ReportedMember[] => {

@@ -14,11 +14,12 @@ import {
   shellWord,
   viewsIn,
 } from "@etcd-ts/api";
+import type { PeerPort } from "./peer-ports.js";
 
-export function planText(plan: RecoveryPlan, survey: RecoverySurvey, warnings: readonly string[] = []): string {
+export function planText(plan: RecoveryPlan, survey: RecoverySurvey, peerPorts: readonly PeerPort[] = []): string {
   const { source, lost, kept, dropped } = plan;
   const members = [
-    line(source, `is the source, and leads${source.isLearner ? ". It becomes a voter, and stays one" : ""}`),
+    line(source, `is the source, and will lead${source.isLearner ? ". It becomes a voter, and stays one" : ""}`),
     ...kept.map((each) =>
       line(each, each.isLearner ? `stays a ${roleOf(each)}` : "stays, and votes once it has the source's data"),
     ),
@@ -26,12 +27,11 @@ export function planText(plan: RecoveryPlan, survey: RecoverySurvey, warnings: r
     ...lost.map((each) => line(each, "is lost, and is removed")),
   ];
   const { revision = 0, appliedIndex = 0, log } = source.probe.view ?? {};
-  const pending = (log?.lastIndex ?? 0) - appliedIndex;
-  const more = pending > 0 ? `, and the entries in its log that it has not applied yet (${pending})` : "";
+  const warnings = [...warningsOf(plan, survey, revision), ...peerPorts.flatMap(portWarnings)];
   const effects = [
-    `The cluster keeps every write that ${labelOf(source)} has: revision ${revision}${more}. ${lossText(plan, pending)}`,
+    `${keptText(source)} ${lossText(plan, (log?.lastIndex ?? 0) - appliedIndex)}`,
     "The revision jumps ahead and all history is compacted, so clients that watch have to read again.",
-    ...[...warningsOf(plan, survey, revision + pending), ...warnings].map((warning) => `Warning: ${warning}`),
+    ...warnings.map((warning) => `Warning: ${warning}`),
   ];
   const doubt =
     "Nothing proves that the silent members are dead. If they still run and are only cut off from here, a recovery\n" +
@@ -39,11 +39,24 @@ export function planText(plan: RecoveryPlan, survey: RecoverySurvey, warnings: r
   return `Plan:\n${members.join("\n")}\n\n${effects.join("\n")}\n\n${doubt}\n`;
 }
 
+/** Only applied entries have a known revision. The lost members may have replaced those that are not known to be committed. */
+function keptText(source: ReportedMember): string {
+  const { revision = 0, appliedIndex = 0, committedIndex = 0, log } = source.probe.view ?? {};
+  const unapplied = committedIndex - appliedIndex;
+  const uncommitted = (log?.lastIndex ?? 0) - committedIndex;
+  const more =
+    unapplied > 0 ? `, and the committed entries that ${labelOf(source)} has not applied yet (${unapplied})` : "";
+  const known = `The cluster keeps all writes up to revision ${revision}${more}.`;
+  if (uncommitted <= 0) return known;
+  const found = `The log of ${labelOf(source)} also has entries that are not known to be committed (${uncommitted}).`;
+  return `${known} ${found} They are applied under new revisions, whether or not they were acknowledged.`;
+}
+
 /** If the voters without an intact log are no quorum, every acknowledged write has reached a survivor. */
 function lossText({ source, kept, dropped, lost, mayHoldMore }: RecoveryPlan, pending: number): string {
   const voters = [source, ...kept, ...dropped, ...lost].filter(({ isLearner }) => !isLearner);
   const unknown = voters.filter(({ probe: { view } }) => view?.log === undefined || view.isQuarantined);
-  if (mayHoldMore.length > 0 || unknown.length >= quorumOf(voters.length)) return "Any later writes are lost.";
+  if (mayHoldMore.length > 0 || unknown.length >= quorumOf(voters.length)) return "Any other writes are lost.";
   return `No acknowledged write is lost${pending > 0 ? ", unless one of those entries adds or removes a voter" : ""}.`;
 }
 
@@ -53,11 +66,17 @@ function roleOf({ isLearner, probe }: ReportedMember): string {
 }
 
 function line(member: ReportedMember, fate: string): string {
-  const { id, name } = member;
-  return `  ${name === "" ? "" : `${name} `}(${roleOf(member)} ${formatId(id)}) ${fate}.`;
+  const { id, name, peerUrls } = member;
+  return `  ${name === "" ? "" : `${name} `}(${roleOf(member)} ${formatId(id)} at ${peerUrls.join(", ")}) ${fate}.`;
 }
 
-function warningsOf(plan: RecoveryPlan, survey: RecoverySurvey, keptRevisionMax: number): readonly string[] {
+function portWarnings(port: PeerPort): readonly string[] {
+  if (port.kind === "absent" || port.kind === "member") return [];
+  const found = `${labelOf(port.member)} may still run, because something responds at its peer URL ${port.url}`;
+  return [`${found} (${port.reason}). Check on that machine that the member is stopped.`];
+}
+
+function warningsOf(plan: RecoveryPlan, survey: RecoverySurvey, keptRevision: number): readonly string[] {
   const { leaseCount, backups, backupError } = survey;
   const { log, isDisputed } = plan.source.probe.view ?? {};
   const warnings = plan.mayHoldMore.map((member) => {
@@ -70,7 +89,7 @@ function warningsOf(plan: RecoveryPlan, survey: RecoverySurvey, keptRevisionMax:
     const effect = "A client whose lease lasts does not notice that one of its keys or locks was lost.";
     warnings.push(`The leases (${leaseCount}) get their whole time again. ${effect}`);
   }
-  if (backups !== undefined && backups.revision > keptRevisionMax) {
+  if (backups !== undefined && backups.revision > keptRevision) {
     const way = `To restore later keys afterwards, give "etcdctl backup restore" the flag --history=${backups.history}.`;
     warnings.push(`The backups reach revision ${backups.revision}. ${way}`);
   }
@@ -107,6 +126,7 @@ export function resultText({ report, last }: RecoverySurvey): string {
   const source = report.members.find(({ id }) => id === last.source);
   const lines = [
     `The cluster is recovered. It has kept all writes up to revision ${last.keptRevision}, and has gone on at revision ${last.revision}.`,
+    `A later write was kept only if it had reached the log of ${labelOf(source ?? { id: last.source, name: "" })}, and then has a new revision.`,
     `Its members are: ${report.members.map(labelOf).sort().join(", ")}.`,
   ];
   if (source?.probe.view?.alarms.length)
@@ -130,7 +150,13 @@ export function resultText({ report, last }: RecoverySurvey): string {
       );
     }
   }
-  return `\n${lines.join("\n")}\n`;
+  return `\n${lines.join("\n")}\n\n${toleranceText(voterCount)}\n`;
+}
+
+export function toleranceText(voterCount: number): string {
+  const count = voterCount - quorumOf(voterCount);
+  const failures = count === 0 ? "no failure of a voter" : `the failure of ${count}`;
+  return `The cluster now has ${voterCount} ${voterCount === 1 ? "voter" : "voters"}, and survives ${failures}.`;
 }
 
 /** A source that was a replica has taken the place of a voter. */
