@@ -55,8 +55,8 @@ test("three voters: only root may recover, and no client of the lost writes is m
   expect((await nodes.run([m1], ["recover", "--user=reader:secret"])).error).toContain("permission denied");
   expect((await nodes.run([m1], ["recover", "--user=root:wrong"])).error).toContain("authentication failed");
   const plan = await nodes.run([m1, m2, m3], ["recover"]);
-  expect(plan.error).toContain("has just written to the backup store");
-  for (const text of [`has: revision ${kept}.`, `reach revision ${fence}.`, "The leases (1)", "Nothing proves that"]) {
+  expect(plan.error).toContain("the backup store is being watched for a sign of life");
+  for (const text of [`up to revision ${kept}.`, `reach revision ${fence}.`, "The leases (1)", "Nothing proves that"]) {
     expect(plan.out).toContain(text);
   }
   expect(plan.out).toContain(`--history=${/^History (\w+)/.exec(await listed())[1]}.`);

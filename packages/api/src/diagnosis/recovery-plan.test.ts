@@ -68,9 +68,11 @@ test("a quarantined member's view is no sign of another history", () => {
 });
 
 test("life in the backup store refuses it, and a quarantined member that names its dead leader does not", () => {
-  expect(plan([up("1")], undefined, { backups: { showsLife: true } }).code).toBe("too-soon");
+  for (const backups of [{ life: "alive" }, { life: "undecided" }, { showsLife: true }]) {
+    expect(plan([up("1")], undefined, { backups }).code).toBe("too-soon");
+  }
   const stuck = up("2", { leaderlessTimeouts: 0 }, { isQuarantined: true, leader: "3" });
-  expect(plan([up("1"), stuck], undefined, { backups: { showsLife: false } }).kind).toBe("plan");
+  expect(plan([up("1"), stuck], undefined, { backups: { life: "silent" } }).kind).toBe("plan");
 });
 
 test.each([

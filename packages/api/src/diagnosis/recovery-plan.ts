@@ -18,7 +18,16 @@ export interface RecoveryFacts {
   /** The value of `--max-learners`, which is the same on all members. */
   readonly learnersMax: number;
   /** What the backup store shows of this cluster. It is absent without a store, and if the store does not respond. */
-  readonly backups?: { readonly history: string; readonly revision: number; readonly showsLife: boolean } | undefined;
+  readonly backups?: BackupFacts | undefined;
+}
+
+interface BackupFacts {
+  readonly history: string;
+  readonly revision: number;
+  /** Whether the history's sign of life changes. It is `undecided` until the member has watched it for long enough. */
+  readonly life: "alive" | "silent" | "undecided";
+  /** A member of release 1.5 gives this in place of `life`. */
+  readonly showsLife?: boolean;
 }
 
 export interface RecoveryPlan {
@@ -174,7 +183,10 @@ function refuseTooSoon({ report, backups }: RecoveryFacts): RecoveryRefusal | un
   }
   const leader = leaderOf(report);
   if (leader !== undefined) return refused("too-soon", `a survivor follows member ${formatId(leader)} as its leader`);
-  if (backups?.showsLife !== true) return undefined;
+  if (backups?.life === "undecided") {
+    return refused("too-soon", "the backup store is being watched for a sign of life, which takes 20 seconds");
+  }
+  if (backups?.life !== "alive" && backups?.showsLife !== true) return undefined;
   return refused(
     "too-soon",
     "a leader of this cluster has just written to the backup store, so a majority may be alive",

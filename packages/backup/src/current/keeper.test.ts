@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { MissingObjectError } from "../object-store.js";
 import { Repository } from "../repository.js";
 import { HistoryKeeper, lifeIntervalMs } from "./keeper.js";
+import { LifeObserver } from "./last-life.js";
 import { markOf } from "./marks.js";
 import { writeOrigin } from "./objects.js";
 import { chooseHistory, readStanding } from "./standing.js";
@@ -391,3 +392,27 @@ test("a cluster that was restored from a copy which lacks the last sign of life 
   await setCurrentHistory(repository, b);
   expect(await restored()).toBe(b);
 });
+
+test.each([-3600, -30, 0, 30, 3600])(
+  "a writer whose clock is %i s wrong is seen to live, and to fall silent",
+  async (s) => {
+    vi.setSystemTime(Date.now() + s * 1000);
+    const observer = new LifeObserver(repository);
+    const look = async () => (await observer.look({ clusterId: 0xaaaaaaaan, clock: performance })).life;
+    expect(await look()).toBe("undecided");
+    for (let round = 0; round < 15; round++) {
+      await run(2, production);
+      expect(await look()).toBe("alive");
+    }
+    vi.advanceTimersByTime(19_999);
+    expect(await look()).toBe("alive");
+    vi.advanceTimersByTime(1);
+    expect(await look()).toBe("silent");
+    // Nobody has seen when this sign was written.
+    await run(2, production);
+    vi.advanceTimersByTime(60_000);
+    expect(await look()).toBe("undecided");
+    vi.advanceTimersByTime(20_000);
+    expect(await look()).toBe("silent");
+  },
+);
