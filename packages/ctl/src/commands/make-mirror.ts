@@ -3,15 +3,17 @@
  * `make-mirror`, client/v3/mirror/syncer.go. The flags for failover, which Go's lacks, are served by `../mirror/`.
  */
 
-import { errorSpecs, prefixRangeEnd } from "@etcd-ts/api";
-import { type Event, Event_EventType, type KeyValue } from "@etcd-ts/api/mvccpb";
+import { prefixRangeEnd } from "@etcd-ts/api";
+import { Event_EventType, type KeyValue } from "@etcd-ts/api/mvccpb";
 import type { FlagValues } from "@etcd-ts/cli";
 import { badArguments, ExitCode, ExitError, flag, intFlag, stringFlag } from "@etcd-ts/cli";
 import { type EtcdClient, type Op, op } from "@etcd-ts/client";
 import { argumentBytes } from "../arguments.js";
 import type { Command, Context } from "../context.js";
 import { clientOptions, makeClient, readUser } from "../globals.js";
+import { checkFirstCopy } from "../mirror/first-copy.js";
 import { Mirror } from "../mirror/mirror.js";
+import { type Change, digestOf, OtherHistoryError, type Progress, Source } from "../mirror/source.js";
 import { readTls } from "../tls-files.js";
 import { groups } from "./groups.js";
 
@@ -62,11 +64,11 @@ export const makeMirrorCommand: Command = {
     try {
       const { client } = await connect();
       const rename = renaming(flags);
-      const options = { prefix: flags.string("prefix"), opsMax: flags.number("max-txn-ops"), rename };
+      const source = new Source(client, argumentBytes(flags.string("prefix")));
+      const opsMax = flags.number("max-txn-ops");
       const onCopied = (copied: number): void => {
         count += copied;
       };
-      const counted = { ...options, onCopied };
       const startRevision = flags.number("rev");
       const [checkpointKey, prunes, carriesLeases] = [
         flags.string("checkpoint-key"),
@@ -76,11 +78,9 @@ export const makeMirrorCommand: Command = {
       if (checkpointKey !== "" || prunes || carriesLeases) {
         if (prunes && startRevision > 1)
           throw badArguments("`--prune` compares all keys, so it cannot be set with `--rev`");
-        const prefix = argumentBytes(options.prefix);
-        const mirror = new Mirror(client, target, {
-          prefix,
-          destinationPrefix: rename(prefix),
-          opsMax: options.opsMax,
+        const mirror = new Mirror(source, target, {
+          destinationPrefix: rename(source.prefix),
+          opsMax,
           startRevision,
           checkpointKey: checkpointKey === "" ? undefined : argumentBytes(checkpointKey),
           prunes,
@@ -90,15 +90,30 @@ export const makeMirrorCommand: Command = {
         });
         return await untilInterrupted(mirror, io.interruption(), [client, target]);
       }
-      const revision = startRevision > 1 ? startRevision - 1 : await copyAll(client, target, counted);
-      await copyChanges(client, target, { ...counted, revision });
-      throw new ExitError(ExitCode.error, errorSpecs.compacted.message);
+      const options = { opsMax, rename, onCopied };
+      const state = await source.check(undefined);
+      if (startRevision > 1)
+        return await copyChanges(source, target, { ...state.progress, revision: startRevision - 1 }, options);
+      await checkFirstCopy(source, state, { destination: target, destinationPrefix: rename(source.prefix), prunes });
+      const lastPut = await copyAll(source, target, state.progress.revision, options);
+      await copyChanges(source, target, { ...state.progress, lastPut }, options);
+    } catch (error) {
+      throw error instanceof OtherHistoryError ? stopError(error, flags.string("checkpoint-key") !== "") : error;
     } finally {
       clearInterval(timer);
       target.close();
     }
   },
 };
+
+function stopError({ message }: OtherHistoryError, hasCheckpointKey: boolean): ExitError {
+  const way = hasCheckpointKey ? "delete the checkpoint key and use --prune" : "use a new --checkpoint-key and --prune";
+  const advice = `the destination may have the only copy of writes that the source has lost, so save those first; then, to mirror this source all the same, ${way}`;
+  return new ExitError(
+    ExitCode.error,
+    `cannot resume${hasCheckpointKey ? " from the checkpoint" : ""}: ${message}; ${advice}`,
+  );
+}
 
 /** Closing the clients ends calls that wait for a cluster which is down. */
 function untilInterrupted(mirror: Mirror, interruption: AbortSignal, clients: readonly EtcdClient[]): Promise<void> {
@@ -140,50 +155,45 @@ function renaming(flags: FlagValues): (key: Uint8Array) => Uint8Array {
 }
 
 interface CopyOptions {
-  readonly prefix: string;
   /** Operations in a transaction at the destination. */
   readonly opsMax: number;
   readonly rename: (key: Uint8Array) => Uint8Array;
   readonly onCopied: (keys: number) => void;
 }
 
-/** Copies what is there now; returns the revision it was read at. */
-async function copyAll(source: EtcdClient, target: EtcdClient, options: CopyOptions): Promise<number> {
-  const { prefix, rename, onCopied } = options;
-  let revision = 0;
-  let next: Uint8Array = argumentBytes(prefix);
-  const range = prefix === "" ? { fromKey: true } : { rangeEnd: prefixRangeEnd(next) };
-  for (;;) {
-    const { header, kvs, more } = await source.kv.get(next, { ...range, revision, limit: batchKeys });
-    if (revision === 0) revision = header.revision;
+/** Copies what is there at `revision`. Returns the digest of the newest put. */
+async function copyAll(
+  { client, prefix }: Source,
+  target: EtcdClient,
+  revision: number,
+  { rename, onCopied }: CopyOptions,
+): Promise<Progress["lastPut"]> {
+  const range = prefix.length === 0 ? { fromKey: true } : { rangeEnd: prefixRangeEnd(prefix) };
+  let newest: KeyValue | undefined;
+  for (let next = prefix; ; ) {
+    const { kvs, more } = await client.kv.get(next, { ...range, revision, limit: batchKeys });
+    for (const pair of kvs) if (pair.modRevision > (newest?.modRevision ?? 0)) newest = pair;
     for (let i = 0; i < kvs.length; i += putsMax) {
       const puts = kvs.slice(i, i + putsMax).map(({ key, value }: KeyValue) => target.kv.put(rename(key), value));
       onCopied((await Promise.all(puts)).length);
     }
     const last = kvs.at(-1);
-    if (!more || last === undefined) return revision;
+    if (!more || last === undefined) return newest && digestOf(newest);
     next = Buffer.concat([last.key, Uint8Array.of(0)]);
   }
 }
 
-/** Does at the destination what happens after `revision`, a transaction for each revision. */
-async function copyChanges(
-  source: EtcdClient,
-  target: EtcdClient,
-  { revision, prefix, opsMax, rename, onCopied }: CopyOptions & { readonly revision: number },
-): Promise<void> {
-  const toOp = ({ type, kv }: Event): Op => {
-    const key = rename(kv?.key ?? new Uint8Array());
-    return type === Event_EventType.DELETE ? op.delete(key) : op.put(key, kv?.value ?? new Uint8Array());
-  };
-  for await (const { events } of source.watch(prefix, { prefix: true, startRevision: revision + 1 })) {
-    for (let i = 0; i < events.length; ) {
-      const { modRevision } = events[i]?.kv ?? {};
-      let end = i + 1;
-      while (end < events.length && end - i < opsMax && events[end]?.kv?.modRevision === modRevision) end++;
-      await target.kv.txn({ success: events.slice(i, end).map(toOp) });
-      onCopied(end - i);
-      i = end;
+/** Does at the destination what happens after `start`, a transaction for each revision. */
+async function copyChanges(source: Source, target: EtcdClient, start: Progress, options: CopyOptions): Promise<void> {
+  const { rename, onCopied } = options;
+  const opsMax = Math.max(1, options.opsMax);
+  const toOp = ({ type, kv }: Change): Op =>
+    type === Event_EventType.DELETE ? op.delete(rename(kv.key)) : op.put(rename(kv.key), kv.value);
+  for await (const { changes } of source.changes(start)) {
+    for (let i = 0; i < changes.length; i += opsMax) {
+      const success = changes.slice(i, i + opsMax).map(toOp);
+      await target.kv.txn({ success });
+      onCopied(success.length);
     }
   }
 }

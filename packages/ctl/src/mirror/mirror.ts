@@ -4,20 +4,18 @@
  */
 
 import { compareBytes, equalBytes, isEtcdError } from "@etcd-ts/api";
-import { type Event, Event_EventType } from "@etcd-ts/api/mvccpb";
+import { Event_EventType } from "@etcd-ts/api/mvccpb";
 import { type EtcdClient, type KeyValue, toText } from "@etcd-ts/client";
-import { type Checkpoint, digestOf, mismatchOf } from "./checkpoint.js";
+import type { Checkpoint } from "./checkpoint.js";
 import { CheckpointMovedError, Destination, type Write } from "./destination.js";
+import { checkFirstCopy, pairsOf } from "./first-copy.js";
 import { LeaseLostError, MirroredLeases } from "./leases.js";
+import { digestOf, outageCodes, retryMs, type Source } from "./source.js";
 
-const retryMs = 500;
 /** Writes that a full copy collects before it sends them. */
 const pendingWritesMax = 1000;
-/** gRPC's CANCELLED, DEADLINE_EXCEEDED and UNAVAILABLE, and ALREADY_EXISTS and ABORTED for a retry whose outcome no member knows. */
-const outageCodes: ReadonlySet<number> = new Set([1, 4, 14, 6, 10]);
 
 export interface MirrorOptions {
-  readonly prefix: Uint8Array;
   readonly destinationPrefix: Uint8Array;
   /** Operations in a transaction at the destination. */
   readonly opsMax: number;
@@ -37,13 +35,13 @@ interface Attempt {
 }
 
 export class Mirror {
-  readonly #source: EtcdClient;
+  readonly #source: Source;
   readonly #destination: Destination;
   readonly #options: MirrorOptions;
   /** The changes since the checkpoint have been compacted. */
   #needsFullCopy = false;
 
-  constructor(source: EtcdClient, destination: EtcdClient, options: MirrorOptions) {
+  constructor(source: Source, destination: EtcdClient, options: MirrorOptions) {
     this.#source = source;
     this.#destination = new Destination(destination, options.checkpointKey, options.opsMax);
     this.#options = options;
@@ -56,7 +54,7 @@ export class Mirror {
       const attempt = new AbortController();
       const stop = (): void => attempt.abort();
       signal.addEventListener("abort", stop);
-      const leases = carriesLeases ? new MirroredLeases(this.#source, this.#destination.client) : undefined;
+      const leases = carriesLeases ? new MirroredLeases(this.#source.client, this.#destination.client) : undefined;
       leases?.renew(attempt.signal).catch((error: unknown) => attempt.abort(error));
       try {
         await this.#mirror({ leases, signal: attempt.signal });
@@ -69,7 +67,7 @@ export class Mirror {
         stop();
         signal.removeEventListener("abort", stop);
       }
-      await this.#source.sleep(retryMs, signal);
+      await this.#source.client.sleep(retryMs, signal);
     }
   }
 
@@ -87,20 +85,21 @@ export class Mirror {
   }
 
   async #mirror(attempt: Attempt): Promise<void> {
-    const { startRevision, checkpointKey } = this.#options;
+    const { startRevision, checkpointKey, prunes, destinationPrefix } = this.#options;
+    const prefixes = { prefix: toText(this.#source.prefix), destinationPrefix: toText(destinationPrefix) };
     const stored = await this.#destination.readCheckpoint();
-    const current = await this.#describeSource();
-    const mismatch = stored === undefined ? undefined : await mismatchOf(this.#source, stored, current);
-    if (mismatch !== undefined) {
-      const advice =
-        checkpointKey === undefined ? "" : "; to mirror this source all the same, delete the checkpoint key";
-      throw new Error(`cannot resume from the checkpoint: ${mismatch}${advice}`);
-    }
-    let checkpoint = stored ?? { ...current, revision: Math.max(0, startRevision - 1) };
-    if (this.#needsFullCopy || checkpoint.revision === 0) {
-      if (stored !== undefined && !this.#options.prunes)
+    if (stored !== undefined) refuseOtherPrefixes(stored, prefixes);
+    const state = await this.#source.check(stored);
+    const current = { ...prefixes, ...state.progress };
+    await this.#refuseLoop(current.source);
+    const revision = stored?.revision ?? Math.max(0, startRevision - 1);
+    let checkpoint: Checkpoint = { ...current, revision, lastPut: stored?.lastPut };
+    if (this.#needsFullCopy || revision === 0) {
+      if (stored !== undefined && !prunes)
         this.#options.warn("copying all keys again; only --prune removes those deleted meanwhile");
-      await this.#destination.write([], { ...current, revision: 0 }, attempt);
+      if (stored === undefined && checkpointKey === undefined)
+        await checkFirstCopy(this.#source, state, { destination: this.#destination.client, destinationPrefix, prunes });
+      await this.#destination.write([], { ...checkpoint, revision: 0 }, attempt);
       this.#needsFullCopy = false;
       checkpoint = { ...current, lastPut: await this.#copy(current.revision, "all", attempt) };
       await this.#destination.write([], checkpoint, attempt);
@@ -111,12 +110,12 @@ export class Mirror {
     await this.#copyChanges(checkpoint, attempt);
   }
 
-  /** The checkpoint of a mirror that is complete as of now. Throws when the mirror would feed on itself. */
-  async #describeSource(): Promise<Checkpoint> {
-    const { prefix, destinationPrefix, checkpointKey, carriesLeases } = this.#options;
+  /** Throws when the mirror would feed on itself. */
+  async #refuseLoop(sourceId: string): Promise<void> {
+    const { prefix } = this.#source;
+    const { destinationPrefix, checkpointKey, carriesLeases } = this.#options;
     const first = { prefix: true, keysOnly: true, limit: 1 };
-    const { header } = await this.#source.kv.get(prefix, first);
-    if ((await this.#destination.client.kv.get(destinationPrefix, first)).header.clusterId === header.clusterId) {
+    if ((await this.#destination.client.kv.get(destinationPrefix, first)).header.clusterId.toString(16) === sourceId) {
       if (carriesLeases) throw new Error("--leases needs a destination other than the source cluster");
       const overlaps = startsWith(prefix, destinationPrefix) || startsWith(destinationPrefix, prefix);
       if (overlaps || (checkpointKey !== undefined && startsWith(checkpointKey, prefix))) {
@@ -125,13 +124,12 @@ export class Mirror {
         );
       }
     }
-    const source = header.clusterId.toString(16);
-    return { source, prefix: toText(prefix), destinationPrefix: toText(destinationPrefix), revision: header.revision };
   }
 
   /** Walks both ranges in key order and writes what differs. Returns the digest of the source's newest put. */
   async #copy(revision: number, keys: "all" | "leased", attempt: Attempt): Promise<Checkpoint["lastPut"]> {
-    const { prefix, destinationPrefix, onCopied } = this.#options;
+    const { prefix } = this.#source;
+    const { destinationPrefix, onCopied } = this.#options;
     const { signal } = attempt;
     const prunes = this.#options.prunes && keys === "all";
     const pending: Write[] = [];
@@ -153,7 +151,7 @@ export class Mirror {
     };
     let newest: KeyValue | undefined;
     try {
-      for await (const page of this.#source.kv.pages(prefix, { prefix: true, revision, signal })) {
+      for await (const page of this.#source.client.kv.pages(prefix, { prefix: true, revision, signal })) {
         const wanted = page.filter(({ lease }) => keys === "all" || lease !== 0n);
         await attempt.leases?.ensure(wanted.map(({ lease }) => lease));
         for (const pair of wanted) {
@@ -176,28 +174,16 @@ export class Mirror {
 
   /** Applies each revision after the checkpoint, together with the new checkpoint. */
   async #copyChanges(start: Checkpoint, attempt: Attempt): Promise<void> {
-    const { prefix, onCopied } = this.#options;
-    const range = { prefix: true, startRevision: start.revision + 1, signal: attempt.signal };
+    const { prefix } = this.#source;
+    const { onCopied } = this.#options;
     // A compaction at exactly the first revision removes its deletions, and some servers still accept the watch.
-    await this.#source.kv.get(prefix, { prefix: true, countOnly: true, revision: start.revision });
-    let checkpoint = start;
-    const watcher = this.#source.watch(prefix, {
-      ...range,
-      // The next attempt verifies the source against the checkpoint before it goes on.
-      onInterrupted: (error) => {
-        if (this.#options.checkpointKey !== undefined) watcher.end(error);
-      },
-    });
-    for await (const { events } of watcher) {
-      for (const [revision, changes] of byRevision(events)) {
-        const put = changes.findLast(({ type }) => type === Event_EventType.PUT)?.kv;
-        checkpoint = { ...checkpoint, revision, lastPut: put === undefined ? checkpoint.lastPut : digestOf(put) };
-        const writes = changes.map(({ type, kv }) =>
-          type === Event_EventType.PUT ? this.#putOf(kv) : { key: this.#rename(kv.key) },
-        );
-        await this.#destination.write(writes, checkpoint, attempt);
-        onCopied(writes.length);
-      }
+    await this.#source.client.kv.get(prefix, { prefix: true, countOnly: true, revision: start.revision });
+    for await (const { changes, progress } of this.#source.changes(start, attempt.signal)) {
+      const writes = changes.map(({ type, kv }) =>
+        type === Event_EventType.PUT ? this.#putOf(kv) : { key: this.#rename(kv.key) },
+      );
+      await this.#destination.write(writes, { ...start, ...progress }, attempt);
+      onCopied(writes.length);
     }
   }
 
@@ -206,29 +192,14 @@ export class Mirror {
   }
 
   #rename(key: Uint8Array): Uint8Array {
-    return Buffer.concat([this.#options.destinationPrefix, key.subarray(this.#options.prefix.length)]);
+    return Buffer.concat([this.#options.destinationPrefix, key.subarray(this.#source.prefix.length)]);
   }
 }
 
-interface Change {
-  readonly type: Event["type"];
-  readonly kv: KeyValue;
-}
-
-/** In the order of the events. */
-function byRevision(events: readonly Event[]): ReadonlyMap<number, readonly Change[]> {
-  const revisions = new Map<number, Change[]>();
-  for (const { type, kv } of events) {
-    if (kv === undefined) continue;
-    const changes = revisions.get(kv.modRevision) ?? [];
-    changes.push({ type, kv });
-    revisions.set(kv.modRevision, changes);
-  }
-  return revisions;
-}
-
-async function* pairsOf(pages: AsyncIterable<readonly KeyValue[]>): AsyncGenerator<KeyValue, void, undefined> {
-  for await (const page of pages) yield* page;
+function refuseOtherPrefixes(stored: Checkpoint, given: Pick<Checkpoint, "destinationPrefix" | "prefix">): void {
+  if (stored.prefix === given.prefix && stored.destinationPrefix === given.destinationPrefix) return;
+  const found = `it is of a mirror from prefix ${JSON.stringify(stored.prefix)} to ${JSON.stringify(stored.destinationPrefix)}`;
+  throw new Error(`cannot resume from the checkpoint: ${found}; choose another checkpoint key, or delete this one`);
 }
 
 function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
