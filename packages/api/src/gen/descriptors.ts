@@ -790,6 +790,7 @@ export const messageDescriptors: Readonly<Record<string, MessageDescriptor>> = {
     { name: "position_revision", jsonName: "positionRevision", property: "positionRevision", number: 6, kind: "int64" },
     { name: "canonical_fingerprint", jsonName: "canonicalFingerprint", property: "canonicalFingerprint", number: 7, kind: "uint32" },
     { name: "digest", jsonName: "digest", property: "digest", number: 8, kind: "uint32" },
+    { name: "time_ms", jsonName: "timeMs", property: "timeMs", number: 9, kind: "int64" },
   ],
   "retrypb.Repeat": [
     { name: "request_id", jsonName: "requestId", property: "requestId", number: 1, kind: "uint64", exact: true },

@@ -279,6 +279,8 @@ export interface WriteId {
   readonly canonicalFingerprint: number;
   /** Bits of the SHA-256 of that encoding, because values that end in their own CRC have one fingerprint. 0 with a position. */
   readonly digest: number;
+  /** The Unix time at which a member received the request. 0 with a position, and from releases before 2.0. */
+  readonly timeMs: number;
 }
 
 export interface WriteIdInit {
@@ -290,6 +292,7 @@ export interface WriteIdInit {
   readonly positionRevision?: number | undefined;
   readonly canonicalFingerprint?: number | undefined;
   readonly digest?: number | undefined;
+  readonly timeMs?: number | undefined;
 }
 
 export function createWriteId(fields: WriteIdInit = {}): WriteId {
@@ -302,6 +305,7 @@ export function createWriteId(fields: WriteIdInit = {}): WriteId {
     positionRevision: fields.positionRevision ?? 0,
     canonicalFingerprint: fields.canonicalFingerprint ?? 0,
     digest: fields.digest ?? 0,
+    timeMs: fields.timeMs ?? 0,
   };
 }
 
@@ -321,6 +325,7 @@ export function readWriteId(bytes: Uint8Array, start: number, end: number): Writ
   let positionRevision: number = 0;
   let canonicalFingerprint: number = 0;
   let digest: number = 0;
+  let timeMs: number = 0;
   let seen = 0;
   let repeated = 0;
   let pos = start;
@@ -379,6 +384,12 @@ export function readWriteId(bytes: Uint8Array, start: number, end: number): Writ
         digest = readUint32(bytes, pos, end);
         pos = cursor;
         break;
+      case 72: // time_ms = 9
+        repeated |= seen & 256;
+        seen |= 256;
+        timeMs = readInt64Number(bytes, pos, end);
+        pos = cursor;
+        break;
       default:
         pos = skipField(bytes, tag, pos, end);
     }
@@ -393,6 +404,7 @@ export function readWriteId(bytes: Uint8Array, start: number, end: number): Writ
     positionRevision,
     canonicalFingerprint,
     digest,
+    timeMs,
   };
 }
 
@@ -415,6 +427,8 @@ export function sizeWriteId(message: WriteIdInit): number {
   if (canonicalFingerprint !== undefined && canonicalFingerprint !== 0) size += 1 + sizeNumber(canonicalFingerprint);
   const digest = message.digest;
   if (digest !== undefined && digest !== 0) size += 1 + sizeNumber(digest);
+  const timeMs = message.timeMs;
+  if (timeMs !== undefined && timeMs !== 0) size += 1 + sizeNumber(timeMs);
   return size;
 }
 
@@ -460,6 +474,11 @@ export function encodeWriteId(message: WriteIdInit, target: Uint8Array, offset: 
   if (digest !== undefined && digest !== 0) {
     target[at++] = 64;
     at = writeNumber(target, at, digest);
+  }
+  const timeMs = message.timeMs;
+  if (timeMs !== undefined && timeMs !== 0) {
+    target[at++] = 72;
+    at = writeNumber(target, at, timeMs);
   }
   checkFits(target, at);
   return at;

@@ -5,10 +5,13 @@ import { decodeConfChange } from "@etcd-ts/api/raftpb";
 import { type ConfChange, type Entry, EntryType } from "@etcd-ts/raft";
 import { type Backend, confStateOf, storeConfState } from "@etcd-ts/store";
 import type { MemberState } from "../member/member-parts.js";
+import { storeKey } from "../retries/stored-keys.js";
+import { writeIdOf } from "../retries/write-id.js";
 
 export function applyEntry(entry: Entry, backend: Backend, { machine, membership }: MemberState): void {
   if (entry.type === EntryType.normal) {
     const options = { shouldApply: true, wantsResult: () => false, nowMs: 0 };
+    storeKey(backend, writeIdOf(entry));
     machine.apply(entry, options, Number.POSITIVE_INFINITY);
     return;
   }

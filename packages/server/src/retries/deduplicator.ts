@@ -62,9 +62,9 @@ export class Deduplicator {
     this.#since = since;
   }
 
-  /** The name of the id in the entry that is being applied. */
-  get applyingName(): string | undefined {
-    return this.#applying?.name;
+  /** The id in the entry that is being applied. */
+  get applying(): WriteId | undefined {
+    return this.#applying;
   }
 
   /**
@@ -113,6 +113,17 @@ export class Deduplicator {
   skippedTo(index: number): void {
     if (index > this.#since.index) this.#since = { ...this.#since, index };
     this.#scanned = { term: 0, index: 0 };
+  }
+
+  /** The write with this id is in the database, which has applied `index`. `atMs` is monotonic. */
+  remember(id: WriteId, index: number, atMs: number): void {
+    if (this.#records.get(id.name) !== undefined) return;
+    this.#ports.counts.writeRecordsEvicted += this.#records.add(id, index, responseNotKept, atMs);
+  }
+
+  /** A position below this revision may be from before a restore, whose log has other entries at the same indexes. */
+  distrustBelow(revision: number): void {
+    if (revision > this.#since.revision) this.#since = { ...this.#since, revision };
   }
 
   /** The database was wrong, and so may be the responses that were read from it. */

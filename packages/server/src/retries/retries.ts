@@ -1,16 +1,22 @@
 /** Connects the deduplicator with this member's proposals, its applier and its peers. */
 
-import type { WriteId } from "@etcd-ts/api";
+import { bytesFromLatin1, type WriteId } from "@etcd-ts/api";
 import type { Entry, Message, RawNode } from "@etcd-ts/raft";
-import type { Budget, Outcome, StateMachine } from "@etcd-ts/store";
+import { type Backend, type Budget, decodeRevisionKey, type Outcome, type StateMachine } from "@etcd-ts/store";
+import type { Clock } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
+import { isDamage } from "../storage/checksums/damage.js";
 import { type AppliedWrite, Deduplicator } from "./deduplicator.js";
 import { type Repeat, repeatIn, repeatMessage } from "./peer-messages.js";
 import { screenProposals } from "./proposal-screen.js";
 import type { WriteResult } from "./results.js";
+import { eachStoredKey, storeKey } from "./stored-keys.js";
+
+const compactionKey = bytesFromLatin1("scheduledCompactRev");
 
 export interface RetriesParts {
   readonly memberId: bigint;
+  readonly clock: Clock;
   readonly raft: RawNode;
   readonly machine: Pick<StateMachine, "applied">;
   readonly metrics: MemberMetrics;
@@ -26,6 +32,8 @@ export interface WaitingProposals {
 
 export interface RetriesPorts {
   readonly proposals: WaitingProposals;
+  /** The live database. */
+  backend(): Backend;
   send(messages: readonly Message[]): void;
   /** Returns false if any peer does not take part in safe retries. */
   supportsRetries(): boolean | undefined;
@@ -40,6 +48,8 @@ export class Retries {
   readonly #parts: RetriesParts;
   readonly #ports: RetriesPorts;
   readonly #deduplicator: Deduplicator;
+  /** False while the database has entries that were not applied here, and whose keys have not been read from it. */
+  #isDatabaseRead = false;
 
   constructor(parts: RetriesParts, ports: RetriesPorts) {
     this.#parts = parts;
@@ -72,6 +82,7 @@ export class Retries {
   /** The leader calls this with the proposals of any member, itself included. It returns those that are to be appended. */
   screen<Proposal extends Pick<Entry, "data">>(from: bigint, proposals: readonly Proposal[]): readonly Proposal[] {
     const { memberId, raft } = this.#parts;
+    this.#readDatabase();
     return screenProposals(this.#deduplicator, proposals, (requestId, repeat) => {
       if (from === memberId) this.#ports.proposals.repeat(requestId, raft.term, repeat);
       else this.#ports.send([repeatMessage({ from: memberId, to: from }, raft.term, requestId, repeat)]);
@@ -87,12 +98,15 @@ export class Retries {
 
   /** See `Deduplicator.begin`. */
   entryBegins(entry: Entry): Budget | undefined {
-    return this.#deduplicator.begin(entry);
+    this.#readDatabase();
+    const budget = this.#deduplicator.begin(entry);
+    if (entry.index > this.#parts.machine.applied.index) storeKey(this.#ports.backend(), this.#deduplicator.applying);
+    return budget;
   }
 
   /** Whether an attempt with the id of the entry that is being applied waits here. */
   get isEntryAwaited(): boolean {
-    const name = this.#deduplicator.applyingName;
+    const name = this.#deduplicator.applying?.name;
     return name !== undefined && this.#ports.proposals.awaitsName(name);
   }
 
@@ -104,10 +118,12 @@ export class Retries {
 
   snapshotInstalled(index: number): void {
     this.#deduplicator.skippedTo(index);
+    this.#isDatabaseRead = false;
   }
 
   databaseRepaired(): void {
     this.#deduplicator.forgetAll();
+    this.#isDatabaseRead = false;
   }
 
   /** See `Deduplicator.forgetChosenKeys`. */
@@ -116,7 +132,27 @@ export class Retries {
   }
 
   tick(nowMs: number): void {
+    this.#readDatabase();
     this.#deduplicator.tick(nowMs);
+  }
+
+  #readDatabase(): void {
+    if (this.#isDatabaseRead) return;
+    this.#isDatabaseRead = true;
+    const { clock, machine } = this.#parts;
+    const backend = this.#ports.backend();
+    const nowMs = clock.now();
+    try {
+      // A restore that raises the revision also compacts.
+      const compaction = backend.get("meta", compactionKey);
+      if (compaction !== undefined) this.#deduplicator.distrustBelow(decodeRevisionKey(compaction).main);
+      eachStoredKey(backend, clock.wallTime(), (id, ageMs) =>
+        this.#deduplicator.remember(id, machine.applied.index, nowMs - ageMs),
+      );
+    } catch (error) {
+      // The member must go on until it is repaired, and then reads the new database.
+      if (!isDamage(error)) throw error;
+    }
   }
 
   #hasPeerWithoutSupport(): boolean {

@@ -77,6 +77,6 @@ test("an id is read back from its entry, and bytes that only begin like one are 
   const long = { ...id("k".repeat(255), 2 ** 32 - 1), user: "é".repeat(100) };
   const data = new Uint8Array(sizeInEntry(long) + 3);
   writeToEntry(long, data);
-  expect(writeIdOf({ data })).toEqual(long);
+  expect(writeIdOf({ data })).toEqual({ ...long, timeMs: 0 });
   for (const length of [2, 4, 20]) expect(writeIdOf({ data: data.slice(0, length) })).toBeUndefined();
 });

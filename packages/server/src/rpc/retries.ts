@@ -23,7 +23,17 @@ const checkHeader = "retry-check";
 
 type RetryMember = Pick<
   Member,
-  "auth" | "clusterId" | "digest" | "headerFields" | "headers" | "metrics" | "mvcc" | "random" | "requests" | "retries"
+  | "auth"
+  | "clock"
+  | "clusterId"
+  | "digest"
+  | "headerFields"
+  | "headers"
+  | "metrics"
+  | "mvcc"
+  | "random"
+  | "requests"
+  | "retries"
 >;
 
 /** The methods that take an id. A method's place, counted from 1, goes into the fingerprints in the log and must not change. */
@@ -116,9 +126,11 @@ function identify(member: RetryMember, context: Context, key: string, fingerprin
     fingerprint: fingerprints.fingerprint,
     canonicalFingerprint: fingerprints.canonicalFingerprint,
     digest: fingerprints.digest,
-    flow: hashText(context.flow),
+    // A client's other writes through the SDK must not push out the keys that it has chosen.
+    flow: hashText(position === noPosition ? `${context.flow}\n` : context.flow),
     positionIndex: position.index,
     positionRevision: position.revision,
+    timeMs: position === noPosition ? Math.max(1, Math.floor(member.clock.wallTime())) : 0,
   };
   const recorded = member.retries.recorded(id);
   // The leader may have kept a response that this member has not.

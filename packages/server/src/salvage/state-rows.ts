@@ -10,6 +10,7 @@ import { type BucketName, decodeLeaseRow, leaseRowKey } from "@etcd-ts/store";
 import { readMain, readUint64 } from "@etcd-ts/store/rows";
 import { tableNames } from "../database.js";
 import { decodeLongRow } from "../storage/backend/long-rows.js";
+import { isStoredKeysRow } from "../storage/stored-keys-name.js";
 import { nameCaveat, onlyChecksum, type Report, type SalvageFinding } from "./findings.js";
 import type { Compaction } from "./key-survey.js";
 import type { Position } from "./log-tail.js";
@@ -35,7 +36,7 @@ const forms: Readonly<Record<Table, Form>> = {
   auth: byName({ authEnabled: (value) => value.length === 1 && (value[0] as number) <= 1, authRevision: isNumber }),
   authRoles: (key, value) => compareBytes(decodeRole(value).name, key) === 0,
   authUsers: (key, value) => compareBytes(decodeUser(value).name, key) === 0,
-  cluster: byName({ clusterVersion: isVersion, downgrade: isJson }),
+  cluster: (key, value) => isStoredKeysRow(key) || byName({ clusterVersion: isVersion, downgrade: isJson })(key, value),
   lease: (key, value) => compareBytes(leaseRowKey(decodeLeaseRow(value).id), key) === 0,
   meta: byName({
     confState: isJson,

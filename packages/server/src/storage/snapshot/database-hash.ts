@@ -7,6 +7,7 @@ import { bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
 import type { PinnedDatabase } from "../../database.js";
 import type { Clock, Digest } from "../../env.js";
 import { Slices } from "../../scheduler/slices.js";
+import { isStoredKeysRow } from "../stored-keys-name.js";
 import { Pin } from "./pin.js";
 import { PinnedRows } from "./pinned-rows.js";
 
@@ -35,6 +36,8 @@ function* hashTask(rows: PinnedRows, { crc32c }: Digest): Generator<undefined, n
     crc = crc32c(crc, bytesFromLatin1(bucket));
     yield* rows.visit(bucket, (key, value) => {
       if (bucket === "meta" && metaKeysNotHashed.has(latin1FromBytes(key))) return;
+      // Members of Go etcd and of earlier releases do not write these.
+      if (bucket === "cluster" && isStoredKeysRow(key)) return;
       crc = crc32c(crc32c(crc, key), value);
     });
   }
