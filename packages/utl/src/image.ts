@@ -1,9 +1,10 @@
-/** Opens what a user names as a database: a snapshot, a Go member's file, or where that would lie in a member of ours. */
+/** Opens what a user names as a database: a snapshot, a Go member's file, where that would lie in a member of ours, or a copy of that. */
 
 import { ImageFile, ImageFormatError } from "@etcd-ts/bbolt";
 import type { FlagValues } from "@etcd-ts/cli";
 import type { OfflineEnv } from "@etcd-ts/server/internal";
 import { DataDirectory } from "./data-directory.js";
+import { copiedFileAt, exportCopy } from "./database-copy.js";
 import type { ToolEnv } from "./tool-env.js";
 
 export function withImage<Result>(
@@ -32,9 +33,16 @@ export async function withFile<Result>(
   refuseLmdbFile(path);
   const dataDir = dataDirOf(path);
   const directory = dataDir === undefined ? undefined : new DataDirectory(env, dataDir, flags.durationMs("timeout"));
-  if (directory === undefined || !(await directory.isOurs())) return use(path);
-  return env.withScratch([`${dataDir}/member`, ...otherParents], async (scratch) => {
-    await directory.exportImage(`${scratch}/db`);
+  if (directory !== undefined && (await directory.isOurs())) {
+    return env.withScratch([`${dataDir}/member`, ...otherParents], async (scratch) => {
+      await directory.exportImage(`${scratch}/db`);
+      return use(`${scratch}/db`);
+    });
+  }
+  const copied = await copiedFileAt(env, path);
+  if (copied === undefined) return use(path);
+  return env.withScratch(otherParents, async (scratch) => {
+    await exportCopy(env, copied, scratch, `${scratch}/db`);
     return use(`${scratch}/db`);
   });
 }
@@ -47,7 +55,7 @@ export function dataDirOf(path: string): string | undefined {
 
 /** Read as a snapshot, an intact database of a member would be reported as damaged. */
 function refuseLmdbFile(path: string): void {
-  if (!/(^|\/)lmdb-\d+(\.kept)?\/data\.mdb$/.test(path)) return;
+  if (!/(^|\/)lmdb-\d+(\.kept)?(\/|\/data\.mdb)?$/.test(path)) return;
   throw new Error(
     `${path} is a member's LMDB database, not a snapshot. To read the database of a stopped member, ` +
       'name DATA_DIR/member/snap/db, or run "etcdutl snapshot save FILE --data-dir DATA_DIR" first',

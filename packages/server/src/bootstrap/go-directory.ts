@@ -16,7 +16,8 @@ import type { MemberConfig } from "../config/member-config.js";
 import type { Disk } from "../env.js";
 import type { MemberState } from "../member/member-parts.js";
 import { v2Membership } from "../peers/v2-membership.js";
-import { removeCurrent } from "../storage/backend/directory.js";
+import { linkDatabase } from "../storage/backend/database-link.js";
+import { currentDatabase, removeCurrent } from "../storage/backend/directory.js";
 import { checkpointDirectory } from "../storage/checkpoint/checkpoint-files.js";
 import { describeRecordedDamage, recordedDamage } from "../storage/data-record.js";
 import { savedJournalPath } from "../storage/saved-journal.js";
@@ -50,6 +51,8 @@ export async function markAsOurs(disk: Disk, dataDir: string): Promise<void> {
     await disk.rename(`${snap}/db`, former);
   }
   await disk.makeDirectory(`${snap}/db`);
+  const current = await currentDatabase(disk, `${dataDir}/member`);
+  if (current !== undefined) await linkDatabase(disk, `${dataDir}/member`, current);
   const file = await disk.open(notePath(`${dataDir}/member`), "write");
   await file.write(0, [encodeUtf8(note)]).finally(() => file.close());
 }

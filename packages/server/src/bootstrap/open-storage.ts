@@ -11,6 +11,7 @@ import type { Database } from "../database.js";
 import type { Env } from "../env.js";
 import type { Live, MemberState } from "../member/member-parts.js";
 import { loadRecordedDatabase, type RecordedDatabase } from "../quarantine/data-state-keeper.js";
+import { linkDatabase } from "../storage/backend/database-link.js";
 import { readOwner, writeOwner } from "../storage/backend/owner.js";
 import type { CheckpointFacts } from "../storage/checkpoint/checkpointer.js";
 import { loadCheckpoint } from "../storage/checkpoint/load-checkpoint.js";
@@ -91,6 +92,9 @@ async function open(
     const { metadata, lastIndex } = log.wal;
     if (owner === undefined || compareBytes(owner, metadata) !== 0) await writeOwner(live.database, metadata);
     await found.accept();
+    const linkError = await linkDatabase(env.disk, memberDirectory, found.directory);
+    if (linkError !== undefined)
+      env.logger.log("warn", "a copy of member/snap/db will have no data", { error: linkError.message });
     const hadOwner = owner !== undefined;
     await retireOtherDatabases(env, { memberDirectory, directory: found.directory, hadOwner, metadata, lastIndex });
     return { live, state, log, recorded, checkpoint: loaded?.facts };

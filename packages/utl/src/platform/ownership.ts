@@ -6,14 +6,17 @@
 import {
   closeSync,
   constants,
+  existsSync,
   fchmodSync,
   fchownSync,
   fstatSync,
+  linkSync,
   lstatSync,
   openSync,
   readdirSync,
   type Stats,
   statSync,
+  unlinkSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
 
@@ -51,7 +54,7 @@ export class Ownership {
       if (stats.uid !== process.geteuid?.() || (earlier !== undefined && isSame(earlier, stats))) return;
       const { uid, gid } = statSync(dirname(path));
       const wanted = this.#roles.get(roleOf(path, stats)) ?? { uid, gid, mode: stats.mode };
-      if (!isSame(wanted, stats)) apply(path, wanted);
+      if (!isSame(wanted, stats)) withOneName(path, stats, () => apply(path, wanted));
     });
   }
 
@@ -82,6 +85,18 @@ function roleOf(path: string, stats: Stats): string {
 
 function isSame(a: Attributes, b: Attributes): boolean {
   return a.uid === b.uid && a.gid === b.gid && (a.mode & modeBits) === (b.mode & modeBits);
+}
+
+/** `apply` leaves a file with several names alone, and a member's database has a second one in member/snap/db. */
+function withOneName(path: string, { ino }: Stats, work: () => void): void {
+  const link = path.replace(/\/lmdb-\d+\/data\.mdb$/, "/snap/db/data.mdb");
+  if (link === path || !existsSync(link) || lstatSync(link).ino !== ino) return work();
+  unlinkSync(link);
+  try {
+    work();
+  } finally {
+    linkSync(path, link);
+  }
 }
 
 /** Through a descriptor, so that a link which the directory's owner puts there cannot redirect it. */

@@ -116,6 +116,10 @@ export class NodeDisk implements Disk {
     await attempt("rename", from, () => this.calls.rename(from, to));
   }
 
+  async link(existing: string, path: string): Promise<void> {
+    await attempt("link", path, () => callOffLoop("link", existing, path));
+  }
+
   async remove(path: string): Promise<void> {
     await attempt("remove", path, () => this.calls.remove(path));
   }

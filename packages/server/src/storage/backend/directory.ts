@@ -8,6 +8,7 @@ import { bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
 import type { DataFormat } from "../../database.js";
 import { type Disk, DiskError } from "../../env.js";
 import { pointCurrent, withAdvice } from "../recovery-advice.js";
+import { linkDatabase } from "./database-link.js";
 
 const currentName = "CURRENT";
 const receivedName = "RECEIVED";
@@ -131,6 +132,7 @@ export async function switchDatabase(
   await disk.syncDirectory(directory);
   const name = directory.slice(member.length + 1);
   await replaceFile(disk, member, currentName, format === 1 ? `${name}\n` : `${name} ${format}\n`);
+  await linkDatabase(disk, member, directory);
 }
 
 /**
