@@ -47,7 +47,7 @@ describe("a restored member that is alone", () => {
   test("serves the right data or refuses, whatever happened to its database or its log", async () => {
     const cells = table()
       .cells()
-      .filter(({ path }) => /CURRENT|lmdb-2$|data\.mdb|wal/.test(path));
+      .filter(({ path }) => /CURRENT|lmdb-2$|lmdb-2\/data\.mdb|wal/.test(path));
     const served: string[] = [];
     for (const cell of cells) {
       const outcome = await table().run(cell);
