@@ -7,7 +7,7 @@ export { chainsIn, type Gap, type History, highestRevisionIn, historiesIn, lastR
 export { ContinuousBackup } from "./continuous/continuous-backup.js";
 export type { ContinuousListener, ContinuousOptions } from "./continuous/options.js";
 export { bufferDefault } from "./continuous/options.js";
-export { lastLifeOf } from "./current/last-life.js";
+export { LifeObserver } from "./current/last-life.js";
 export { type Presence, presenceAfter } from "./current/presence.js";
 export { setCurrentHistory } from "./current/write-record.js";
 export { BackupError, OtherHistoryError } from "./error.js";

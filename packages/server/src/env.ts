@@ -115,6 +115,8 @@ export interface Disk {
    */
   makeDirectory(path: string): Promise<void>;
   rename(from: string, to: string): Promise<void>;
+  /** Makes a hard link. Only a real disk has them. */
+  link?(existing: string, path: string): Promise<void>;
   /** Removes a file or a directory tree; missing is not an error. */
   remove(path: string): Promise<void>;
   /** Makes created, renamed and removed names of a directory durable. */

@@ -12,6 +12,7 @@ import type { Database } from "../database.js";
 import type { Env } from "../env.js";
 import type { Live, MemberState } from "../member/member-parts.js";
 import { loadRecordedDatabase, type RecordedDatabase } from "../quarantine/data-state-keeper.js";
+import { linkDatabase } from "../storage/backend/database-link.js";
 import { readOwner, writeOwner } from "../storage/backend/owner.js";
 import type { CheckpointFacts } from "../storage/checkpoint/checkpointer.js";
 import { loadCheckpoint } from "../storage/checkpoint/load-checkpoint.js";
@@ -119,6 +120,9 @@ async function open(
     const { metadata, lastIndex } = log.wal;
     if (owner === undefined || compareBytes(owner, metadata) !== 0) await writeOwner(live.database, metadata);
     await found.accept();
+    const linkError = await linkDatabase(env.disk, memberDirectory, found.directory);
+    if (linkError !== undefined)
+      env.logger.log("warn", "a copy of member/snap/db will have no data", { error: linkError.message });
     // After a crash, the steps go on from this database, so an import must be the live one by now.
     log = (await force?.()) ?? log;
     // A start that is refused must leave the evidence, or the next one would be let in without a flag.

@@ -523,6 +523,7 @@ export class Consensus {
     return new Retries(this.#parts, {
       ...{ send, supportsRetries, revision },
       proposals: this.#proposals,
+      backend: () => this.#ports.backend(),
       appliedIndex: () => this.applier.index,
       whenApplied: (index, done) => this.waitForIndex(index, this.requestTimeoutMs, (reached) => reached && done()),
     });

@@ -1,7 +1,7 @@
 /** Connects `--backup-url` to a member. The backup package is loaded only when the flag is set. */
 
 import type { RecoveryFacts } from "@etcd-ts/api";
-import type { ContinuousOptions, Repository } from "@etcd-ts/backup";
+import type { ContinuousOptions, LifeObserver, Repository } from "@etcd-ts/backup";
 import { forgetForcedStart, noteBackup, readProvenance } from "../bootstrap/restored-history.js";
 import { probeTimeoutMs } from "../cluster-report/report.js";
 import { BootstrapError } from "../config/bootstrap-error.js";
@@ -85,7 +85,7 @@ export async function openContinuousBackup(
       releases = directories.map(backups.isolateDirectory);
       shipper.start();
     },
-    lastLife: (member) => readLastLife(repository, member),
+    lastLife: await lastLifeIn(repository),
     stop: () => {
       isStopped = true;
       return shipper?.stop().finally(release) ?? repository.close();
@@ -93,9 +93,13 @@ export async function openContinuousBackup(
   };
 }
 
-async function readLastLife(repository: Repository, member: Member): Promise<RecoveryFacts["backups"]> {
-  const { lastLifeOf } = await import("@etcd-ts/backup");
-  const { clock, clusterId } = member;
+async function lastLifeIn(repository: Repository): Promise<MemberBackup["lastLife"]> {
+  const backup = await import("@etcd-ts/backup");
+  const observer = new backup.LifeObserver(repository);
+  return (member) => readLastLife(observer, member);
+}
+
+function readLastLife(observer: LifeObserver, { clock, clusterId }: Member): Promise<RecoveryFacts["backups"]> {
   const limit = new AbortController();
   return new Promise((resolve, reject) => {
     // A call to a mount that hangs ignores the signal.
@@ -103,7 +107,8 @@ async function readLastLife(repository: Repository, member: Member): Promise<Rec
       limit.abort();
       reject(new Error(`no response within ${probeTimeoutMs} ms`));
     });
-    void lastLifeOf(repository, { clusterId, nowMs: clock.wallTime() }, limit.signal)
+    void observer
+      .look({ clusterId, clock }, limit.signal)
       .then(resolve, reject)
       .finally(() => timer.cancel());
   });

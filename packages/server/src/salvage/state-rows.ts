@@ -10,6 +10,7 @@ import { type BucketName, decodeLeaseRow, leaseRowKey } from "@etcd-ts/store";
 import { readMain, readUint64 } from "@etcd-ts/store/rows";
 import { tableNames } from "../database.js";
 import { decodeLongRow } from "../storage/backend/long-rows.js";
+import { isStoredKeysRow } from "../storage/stored-keys-name.js";
 import { nameCaveat, onlyChecksum, type Report, type SalvageFinding } from "./findings.js";
 import type { Compaction } from "./key-survey.js";
 import type { Position } from "./log-tail.js";
@@ -29,13 +30,15 @@ function byName(forms: Readonly<Record<string, (value: Uint8Array) => boolean>>)
   return (key, value) => new Map(Object.entries(forms)).get(latin1FromBytes(key))?.(value) ?? false;
 }
 
+const clusterRows = byName({ clusterVersion: isVersion, downgrade: isJson, recovery: isJson, restore: isJson });
+
 /** Whether a row is one that a member can have written; may throw if not. This is all that checks a row without a checksum. */
 const forms: Readonly<Record<Table, Form>> = {
   alarm: (key) => decodeAlarmMember(key).alarm > 0,
   auth: byName({ authEnabled: (value) => value.length === 1 && (value[0] as number) <= 1, authRevision: isNumber }),
   authRoles: (key, value) => compareBytes(decodeRole(value).name, key) === 0,
   authUsers: (key, value) => compareBytes(decodeUser(value).name, key) === 0,
-  cluster: byName({ clusterVersion: isVersion, downgrade: isJson, recovery: isJson, restore: isJson }),
+  cluster: (key, value) => isStoredKeysRow(key) || clusterRows(key, value),
   lease: (key, value) => compareBytes(leaseRowKey(decodeLeaseRow(value).id), key) === 0,
   meta: byName({
     confState: isJson,
