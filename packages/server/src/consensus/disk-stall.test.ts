@@ -41,6 +41,8 @@ beforeEach(() => {
     logger: { log: () => {} },
     electionTimeoutMs,
     commitWaitMs: () => commitWaitMs,
+    successor: () => undefined,
+    handingOver: () => {},
   });
   stall.writeBegan();
 });

@@ -37,11 +37,11 @@ export interface DiskStallOptions {
   readonly logger: Logger;
   readonly electionTimeoutMs: number;
   /** See `LeadershipPorts.successor`. */
-  readonly successor?: (ids: readonly bigint[]) => bigint | undefined;
+  readonly successor: (ids: readonly bigint[]) => bigint | undefined;
   /** Called when a transfer begins. */
-  readonly handingOver?: () => void;
+  readonly handingOver: () => void;
   /** The age of the leader's oldest uncommitted entry. Followers that are a quorum commit without the leader's disk. */
-  readonly commitWaitMs?: () => number;
+  readonly commitWaitMs: () => number;
 }
 
 export class DiskStall {
@@ -103,7 +103,7 @@ export class DiskStall {
   /** To be called before each tick of raft; false when the tick must be left out. */
   beforeTick(): boolean {
     const now = this.#clock.now();
-    if (advantage * (this.#commitWaitMs?.() ?? 0) >= this.#electionTimeoutMs) this.#slowCommitAtMs = now;
+    if (advantage * this.#commitWaitMs() >= this.#electionTimeoutMs) this.#slowCommitAtMs = now;
     if (this.#unsyncedMs === undefined) return true;
     this.#unsyncedMs += Math.min(now - this.#countedUntil, this.#electionTimeoutMs / ticksPerElectionMin);
     this.#countedUntil = now;
@@ -146,14 +146,14 @@ export class DiskStall {
       .filter(({ id, isLearner, recentActive }) => id !== self && !isLearner && recentActive)
       .sort((a, b) => b.match - a.match)
       .map(({ id }) => id);
-    const best = this.#successor?.(ids) ?? ids[0];
+    const best = this.#successor(ids) ?? ids[0];
     if (best === undefined) return;
     this.#logger.log("warn", "a WAL write has stalled for an election timeout; transferring leadership", {
       "unsynced-for-ms": Math.round(unsyncedMs),
       "transferee-member-id": best.toString(16),
     });
     this.#isHandingOver = true;
-    this.#handingOver?.();
+    this.#handingOver();
     this.#raft.transferLeader(best);
   }
 }

@@ -18,7 +18,7 @@ import { defaultSegmentSizeBytes } from "../storage/wal/wal.js";
 import { writeBytesMax } from "./append-work.js";
 
 export interface KeptLog {
-  readonly newestSegmentIndex?: number;
+  readonly newestSegmentIndex: number;
   saveSnapshot(mark: SnapshotMetadata): Promise<void>;
   releaseTo(index: number): Promise<void>;
   checkInPlace(): void;
@@ -220,7 +220,7 @@ export class LogKeeper {
 
   #isMarkDue(index: number): boolean {
     const { snapshotCount, wal, walBytesMax } = this.#options;
-    const segmentIndex = wal.newestSegmentIndex ?? 0;
+    const segmentIndex = wal.newestSegmentIndex;
     const isNewSegment = this.#markedIndex < segmentIndex && segmentIndex <= index;
     const bytesMax = isNewSegment ? newSegmentSnapshotBytes : snapshotBytesMax;
     const isLarge = this.#bytesSinceMark > Math.min(bytesMax, walBytesMax / 8);

@@ -40,6 +40,7 @@ function logOfThree(): MemoryStorage {
 const heartbeatOfLeader = createMessage({ type: MessageType.heartbeat, from: 2n, to: 1n, term: 1 });
 
 const limits = {
+  ...{ successor: () => undefined, handingOver: () => {}, commitWaitMs: () => 0 },
   electionTimeoutMs: 1000,
   requestTimeoutMs: 7000,
   pacing: pacingLimits,

@@ -68,10 +68,10 @@ export interface RaftLoopOptions {
   /** Encoded bytes of proposals in one message to raft. */
   readonly proposalBatchBytesMax: number;
   /** See `LeadershipPorts.successor`. */
-  readonly successor?: (ids: readonly bigint[]) => bigint | undefined;
+  readonly successor: (ids: readonly bigint[]) => bigint | undefined;
   /** See `DiskStallOptions`. */
-  readonly handingOver?: () => void;
-  readonly commitWaitMs?: () => number;
+  readonly handingOver: () => void;
+  readonly commitWaitMs: () => number;
 }
 
 /**

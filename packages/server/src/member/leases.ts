@@ -39,7 +39,7 @@ export interface LeasePorts {
 export interface LeaseForwarding {
   renew(id: bigint, done: (result: RenewOutcome) => void, options?: RenewOptions): void;
   timeToLive(id: bigint, keys: boolean, done: (result: TimeToLiveOutcome) => void): void;
-  readonly unanswered?: RenewalWaits;
+  readonly unanswered: RenewalWaits;
 }
 
 export interface RenewalWaits {
@@ -72,7 +72,7 @@ export class Leases {
 
   /** See `RenewalWaits.sinceMs`. */
   get unansweredSinceMs(): number | undefined {
-    return this.#ports.forward?.unanswered?.sinceMs;
+    return this.#ports.forward?.unanswered.sinceMs;
   }
 
   renew(id: bigint, done: (result: RenewOutcome) => void, options?: RenewOptions): void {

@@ -17,15 +17,15 @@ export interface RequestPorts extends WritePorts {
   linearizableRead(done: ReadDone): void;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  readonly metrics?: QueueMetrics;
+  readonly metrics: QueueMetrics;
   /** See `MemoryPlan.queueBytes`. */
-  readonly queueBytesMax?: number;
+  readonly queueBytesMax: number;
   readonly readMemory?: ReadMemory | undefined;
   readonly lessor: Pick<Lessor, "keysTask">;
-  readonly quarantine?: { readonly refusesReads: boolean };
+  readonly quarantine: { readonly refusesReads: boolean };
 }
 
 /** Checked again when a read is done: the alarm may have been applied while it waited for its confirmation. */
 export function refusesReads({ quarantine }: RequestPorts): boolean {
-  return quarantine?.refusesReads === true;
+  return quarantine.refusesReads;
 }

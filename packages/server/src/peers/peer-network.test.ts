@@ -34,7 +34,12 @@ test("a listener that fails to close is logged, and the others are closed", asyn
 });
 
 async function following() {
-  const { clock, network, peers } = setup({ electionMs: 1000, readTimeoutMs: 5000, requestTimeoutMs: 7000 });
+  const { clock, network, peers } = setup({
+    electionMs: 1000,
+    heartbeatMs: 100,
+    readTimeoutMs: 5000,
+    requestTimeoutMs: 7000,
+  });
   const listeners = new Set();
   const member = {
     ...{ memberId: 1n, clusterId: 9n, leader: 2n, clock, raftStatus: () => ({ hardState: { term: 2 } }) },

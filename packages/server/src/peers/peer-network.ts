@@ -31,7 +31,7 @@ export interface PeerNetworkOptions {
   readonly clusterId: bigint;
   readonly advertisedUrls: readonly string[];
   readonly electionMs: number;
-  readonly heartbeatMs?: number;
+  readonly heartbeatMs: number;
   readonly leaderPriority: number;
   readonly requestTimeoutMs: number;
   /** Milliseconds that another member may send nothing, or take nothing, while it is waited for. */
@@ -124,7 +124,7 @@ export class PeerNetwork implements PeerTransport {
     this.leases = forwardLeases(this.#lookup);
   }
 
-  #leaderLookup({ env, requestTimeoutMs, electionMs, heartbeatMs = 100 }: PeerNetworkOptions): LeaseLookup {
+  #leaderLookup({ env, requestTimeoutMs, electionMs, heartbeatMs }: PeerNetworkOptions): LeaseLookup {
     return {
       clock: env.clock,
       network: {
@@ -273,7 +273,7 @@ export class PeerNetwork implements PeerTransport {
 
   /** A member without a leader forwards nothing, so dead streams from the leader would cost its clients their leases. */
   #watchLeader(member: Member): void {
-    const { heartbeatMs = 100 } = this.#options;
+    const { heartbeatMs } = this.#options;
     let last = member.leader;
     member.onLeaderChange(() => {
       if (member.leader === 0n) this.#transport.redialIfSilent(last, 2 * heartbeatMs);
