@@ -141,8 +141,6 @@ export class ProposalQueue {
   /** Reads Raft's current state, because a tick or a message may have deposed the leader since the last Ready. */
   get #takesProposals(): boolean {
     const { raft, events, stall } = this.#ports;
-    return (
-      raft.lead !== none && !stall.isSuspended && !this.#ports.isTransferring() && !events.holdsProposals()
-    );
+    return raft.lead !== none && !stall.isSuspended && !this.#ports.isTransferring() && !events.holdsProposals();
   }
 }
