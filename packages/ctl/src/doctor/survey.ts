@@ -39,8 +39,6 @@ const settleMs = 2500;
 /** A new backup history becomes current after 20 seconds. One that still waits after this time is reported. */
 const historyWaitMs = 30_000;
 
-export { advertisedUrlsMax };
-
 /** Waits out the states that end by themselves. `notify` gets a line for the user before a long wait. */
 export async function surveyCluster(connected: Connected, notify: (line: string) => void): Promise<Survey> {
   let survey = await surveySettled(connected);

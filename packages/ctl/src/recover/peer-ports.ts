@@ -5,6 +5,7 @@
 
 import {
   absenceHeader,
+  advertisedUrlsMax,
   type ClusterReport,
   type MemberView,
   type Probe,
@@ -15,7 +16,6 @@ import { textOf } from "@etcd-ts/cli";
 import { ZonedUrl } from "@etcd-ts/grpc";
 import type { Connected } from "../context.js";
 import { httpUrlOf, unreachableCodes } from "../doctor/endpoint-probe.js";
-import { advertisedUrlsMax } from "../doctor/survey.js";
 import { getResponse, type HttpResponse } from "../member-http.js";
 import { goAlertText } from "../unreachable.js";
 
@@ -57,7 +57,7 @@ async function identify(
   get: (path: string) => Promise<HttpResponse>,
 ): Promise<Finding> {
   const { status, headers, text } = await get("/members/view");
-  if (status === 503 && waitsToJoin({ code: headers[absenceHeader]?.toString(), error: text })) return absent;
+  if (status === 503 && waitsToJoin({ code: headers[absenceHeader]?.toString() })) return absent;
   if (status !== 200 && status !== 404) return doubtful(`HTTP status ${status}`);
   const view = status === 200 ? (JSON.parse(text) as MemberView) : undefined;
   const list = view?.clusterId === undefined ? await get("/members") : undefined;

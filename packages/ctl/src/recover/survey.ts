@@ -1,6 +1,7 @@
 /** Finds the member that would be the source, gets its survey, and adds what can be seen from here. It changes nothing. */
 
 import {
+  advertisedUrlsMax,
   type ClusterReport,
   chooseSource,
   formatId,
@@ -31,9 +32,6 @@ interface Failure {
   readonly endpoint: string;
   readonly reason: string;
 }
-
-/** Clusters have up to nine members, with one or two URLs each. */
-const advertisedUrlsMax = 64;
 
 export async function surveyForRecovery(connected: Connected): Promise<SurveyedCluster> {
   const abandon = new AbortController();

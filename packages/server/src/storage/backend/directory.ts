@@ -5,7 +5,6 @@
  */
 
 import { bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
-import type { DataFormat } from "../../database.js";
 import { type Disk, DiskError } from "../../env.js";
 import { pointCurrent, withAdvice } from "../recovery-advice.js";
 import { linkDatabase } from "./database-link.js";
@@ -15,7 +14,7 @@ const receivedName = "RECEIVED";
 /** Where a received image is kept until its database is built. */
 const receivedImageName = "received.db";
 const prefix = "lmdb-";
-/** An empty file `lmdb-<n>.building` says that `lmdb-<n>` is a first database that CURRENT has never named. */
+/** An empty file `lmdb-<n>.building` says that `lmdb-<n>` is a first database, or a conversion, that CURRENT has never named. */
 const buildingSuffix = ".building";
 const keptSuffix = ".kept";
 
@@ -123,15 +122,10 @@ export async function nextDatabase(disk: Disk, member: string): Promise<string> 
 }
 
 /** Makes a complete database the live one, durably. */
-export async function switchDatabase(
-  disk: Disk,
-  member: string,
-  directory: string,
-  format: DataFormat = dataFormat,
-): Promise<void> {
+export async function switchDatabase(disk: Disk, member: string, directory: string): Promise<void> {
   await disk.syncDirectory(directory);
   const name = directory.slice(member.length + 1);
-  await replaceFile(disk, member, currentName, format === 1 ? `${name}\n` : `${name} ${format}\n`);
+  await replaceFile(disk, member, currentName, `${name} ${dataFormat}\n`);
   await linkDatabase(disk, member, directory);
 }
 
