@@ -2,10 +2,11 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type IssuedCertificate, issueCertificate } from "@etcd-ts/server/internal";
+import { type IssuedCertificate, loadCertificateIssuer } from "@etcd-ts/server/internal";
 import type { CertificateFiles } from "../member.js";
 import { der, derInteger, derName, derSigned, derTag, derTime, ecdsaWithSha512 } from "./der.js";
 
+const { issueCertificate } = await loadCertificateIssuer();
 const dayMs = 24 * 60 * 60 * 1000;
 
 /** A certificate, and the serial number that a revocation list names it by. */

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { connect } from "node:tls";
 import { promisify } from "node:util";
 import { EtcdClient } from "@etcd-ts/client";
-import { issueCertificate } from "@etcd-ts/server/internal";
+import { loadCertificateIssuer } from "@etcd-ts/server/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { shown } from "../../harness/certificates/authority.js";
 import { Member } from "../../harness/member.js";
@@ -16,6 +16,7 @@ import { freePorts } from "../../harness/ports.js";
 import { ProgramBeside } from "../../harness/programs/program-beside.js";
 import { repository } from "../../harness/repository.js";
 
+const { issueCertificate } = await loadCertificateIssuer();
 const directory = mkdtempSync(join(tmpdir(), "etcd-trust-"));
 const [ca, cert, key] = ["ca.crt", "client.crt", "client.key"].map((name) => join(directory, name)) as [
   string,

@@ -4,13 +4,14 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
-import { issueCertificate } from "@etcd-ts/server/internal";
+import { loadCertificateIssuer } from "@etcd-ts/server/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { commands, delay } from "../../harness/cluster/cluster.js";
 import { Member } from "../../harness/member.js";
 import { freePorts } from "../../harness/ports.js";
 import { etcdctl } from "../../harness/programs/etcdctl.js";
 
+const { issueCertificate } = await loadCertificateIssuer();
 /** The members start, and probe each other, within this time. */
 const lifetimeMs = 15_000;
 const issuer = { commonName: "root" };

@@ -18,11 +18,13 @@ import {
 } from "@etcd-ts/cli";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
 import { createNodeEnv, damagePorts, flushLogs, serverVersion } from "@etcd-ts/server/internal";
+import { certCommand } from "./cert/command.js";
 import { convertCommand } from "./convert.js";
 import { defragCommand } from "./defrag.js";
 import { dumpCommand } from "./dump.js";
 import { hashKvCommand } from "./hashkv.js";
 import { migrateCommand } from "./migrate.js";
+import { openCertificateDirectory } from "./platform/certificate-directory.js";
 import { hasFlock } from "./platform/flock.js";
 import { OwnershipKeeper } from "./platform/keep-ownership.js";
 import { isInside } from "./platform/paths.js";
@@ -77,6 +79,7 @@ const root: Command<Invocation> = {
     { ...dumpCommand(env), escapesOutput: true },
     { ...verifyCommand(env), escapesOutput: true },
     { ...salvageCommand(env), escapesOutput: true },
+    certCommand(openCertificateDirectory),
     helpCommand,
   ],
 };

@@ -3,7 +3,7 @@
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { issueCertificate } from "@etcd-ts/server/internal";
+import { loadCertificateIssuer } from "@etcd-ts/server/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { Authority } from "../../../harness/certificates/authority.js";
 import { commands } from "../../../harness/cluster/cluster.js";
@@ -11,6 +11,7 @@ import { Member } from "../../../harness/member.js";
 import { freePort } from "../../../harness/ports.js";
 import { etcdctl } from "../../../harness/programs/etcdctl.js";
 
+const { issueCertificate } = await loadCertificateIssuer();
 async function start(...flags) {
   const member = await Member.start({ name: "m1", command: commands.ours, flags });
   onTestFinished(() => member.close());

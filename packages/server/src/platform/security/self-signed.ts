@@ -5,6 +5,7 @@ import { join, resolve } from "node:path";
 import type { MemberConfig, TlsFiles } from "../../config/member-config.js";
 import type { Logger } from "../../env.js";
 import { makeDirectories } from "../disk/disk.js";
+import { loadCertificateIssuer } from "./load-issuer.js";
 
 const yearMs = 365 * 24 * 60 * 60 * 1000;
 
@@ -62,7 +63,7 @@ export async function selfSignedFiles(
     const notAfter = now + years * yearMs;
     const date = new Date(notAfter).toISOString();
     logger.log("warn", "automatically generate certificates", { "certificate-validity-bound-not-after": date });
-    const { issueCertificate } = await import("./issue-certificate.js");
+    const { issueCertificate } = await loadCertificateIssuer();
     const { certificate, key } = issueCertificate({
       issuer: { organization: "etcd" },
       subject: { organization: "etcd" },
