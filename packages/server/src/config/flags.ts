@@ -323,6 +323,8 @@ export const flags = {
     help: "Largest size of the write-ahead log, including what a leader keeps for lagging followers; at least 320 MB. 0 means 1 GB, or more if --max-wals keeps more, or up to the size of the database while a follower catches up." },
   "audit-log": { kind: "string", default: "", file: "audit-log", support: "full", group: "etcd-ts",
     help: "Audit log file, with one JSON line per call: user, operation, keys, client address and result. stderr writes to standard error. Empty disables it." },
+  "audit-log-writes-only": { kind: "bool", default: "false", file: "audit-log-writes-only", support: "full", group: "etcd-ts",
+    help: "Leave reads, watches, keep-alives and sign-ins out of the audit log." },
   "backup-dir": { kind: "string", default: "", file: "backup-dir", support: "full", group: "etcd-ts",
     help: "Directory that the member backs up the cluster's data into, as etcdctl backup does. Empty: none." },
   "backup-copy-command": { kind: "string", default: "", file: "backup-copy-command", support: "full", group: "etcd-ts",

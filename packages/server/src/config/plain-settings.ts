@@ -43,6 +43,7 @@ type PlainSettings = Omit<
 export function buildPlainSettings(values: FlagValues, notes: Note[]): PlainSettings {
   return {
     auditLog: values.get("audit-log"),
+    auditLogWritesOnly: values.get("audit-log-writes-only"),
     ...buildBackupSettings(values),
     dataDir: values.get("data-dir") || `${values.get("name")}.etcd`,
     walDir: values.get("wal-dir") || undefined,

@@ -10,7 +10,7 @@ import {
   type Reason,
 } from "@etcd-ts/api";
 import { PutRequestSpans, scanPutRequest, type TxnRequest } from "@etcd-ts/api/etcdserverpb";
-import { tooLargeToSend } from "@etcd-ts/grpc";
+import { type ServerCall, tooLargeToSend } from "@etcd-ts/grpc";
 import {
   answerBytesMax,
   type Budget,
@@ -38,6 +38,7 @@ import {
   type TxnResult,
 } from "@etcd-ts/store";
 import type { LongRead } from "../member/requests.js";
+import type { OpResult } from "../observability/telemetry/audit-log.js";
 import { shownSummary, shownText } from "../observability/telemetry/shown-request.js";
 import type { LimitStatus, Refusal } from "../refusal.js";
 import type { Context } from "./context.js";
@@ -52,6 +53,8 @@ import { workOfKeys, workOfTxn } from "./write-cost.js";
 export interface KvServiceOptions {
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
+  /** Sees the result of a write before its response is sent. It is not called for a repeat. */
+  readonly onApplied?: ((call: ServerCall, result: OpResult) => void) | undefined;
   /** Sees a large transaction once it is decoded, in the slices of its check, and may refuse it. */
   readonly inspectLargeTxn?: (context: Context, request: TxnRequest, budget: Budget) => Task<Refusal | undefined>;
 }
@@ -60,7 +63,7 @@ export function kvServices(member: KvMember, options: KvServiceOptions): Handler
   return new Map([
     [kv.range.path, { kind: "request", handle: (context, bytes) => range(member, context, bytes) }],
     rangeStream(member, options),
-    [kv.put.path, { kind: "request", handle: (context, bytes) => put(member, context, bytes) }],
+    [kv.put.path, { kind: "request", handle: (context, bytes) => put(member, context, bytes, options) }],
     unary(kv.deleteRange, (context, request, _respond, bytes) => {
       const write = {
         field: InternalField.deleteRange,
@@ -72,6 +75,7 @@ export function kvServices(member: KvMember, options: KvServiceOptions): Handler
         workBytes: workOfKeys(request),
       } as const;
       member.requests.write(context, write, (outcome) => {
+        options.onApplied?.(context.call, outcome);
         const header = member.headers.parts;
         respondResult(context.call, outcome, sizeDeleteRangeResponse(header, outcome), (target, offset, splices) => {
           encodeDeleteRangeResponse(header, outcome, target, offset, splices);
@@ -92,7 +96,7 @@ export function kvServices(member: KvMember, options: KvServiceOptions): Handler
 const putSpans = new PutRequestSpans();
 
 /** The most frequent write: its key and value are not looked at here, so that no views are made of them. */
-function put(member: KvMember, context: Context, bytes: Uint8Array): void {
+function put(member: KvMember, context: Context, bytes: Uint8Array, options: KvServiceOptions): void {
   let isLoggable: boolean;
   try {
     isLoggable = scanPutRequest(bytes, 0, bytes.length, putSpans);
@@ -109,6 +113,7 @@ function put(member: KvMember, context: Context, bytes: Uint8Array): void {
     refusal: checkPutSizes({ keySize, valueSize }, putSpans),
   } as const;
   member.requests.write(context, write, (outcome) => {
+    options.onApplied?.(context.call, outcome);
     const header = member.headers.parts;
     context.call.respond(sizePutResponse(header, outcome), (target, offset) => {
       encodePutResponse(header, outcome, target, offset);
@@ -133,7 +138,7 @@ function txn(member: KvMember, context: Context, bytes: Uint8Array, options: KvS
   // One that only reads costs nothing, so its quota needs not be asked.
   if (refusal === undefined && isReadOnlyTxn(decoded.message)) {
     readOnlyTxn(member, context, kv.txn.request.decode(bytes.slice()), bytes.length);
-  } else writeTxn(member, context, { request: decoded.message, bytes: decoded.bytes, refusal }, undefined);
+  } else writeTxn(member, context, { request: decoded.message, bytes: decoded.bytes, refusal }, undefined, options);
 }
 
 /** Takes ownership of `bytes`. */
@@ -146,7 +151,7 @@ function largeTxn(member: KvMember, context: Context, bytes: Uint8Array, options
     if (checked.verdict !== undefined) return context.refuse(checked.verdict);
     const { request, refusal } = checked;
     if (refusal === undefined && isReadOnlyTxn(request)) readOnlyTxn(member, context, request, bytes.length);
-    else writeTxn(member, context, checked, member.clock.now());
+    else writeTxn(member, context, checked, member.clock.now(), options);
   });
 }
 
@@ -159,6 +164,7 @@ function writeTxn(
     refusal,
   }: { readonly request: TxnRequest; readonly bytes: Uint8Array; readonly refusal: Reason | undefined },
   checkedMs: number | undefined,
+  options: KvServiceOptions,
 ): void {
   const write = {
     field: InternalField.txn,
@@ -170,7 +176,10 @@ function writeTxn(
     workBytes: workOfTxn(request),
     checkedMs,
   } as const;
-  member.requests.write(context, write, (outcome) => respondTxn(member, context, outcome));
+  member.requests.write(context, write, (outcome) => {
+    options.onApplied?.(context.call, outcome);
+    respondTxn(member, context, outcome);
+  });
 }
 
 /** The request's bytes are owned: it may wait for a confirmation. */

@@ -3,7 +3,7 @@
  * when; never what is in the keys, nor any secret.
  *
  *     {"ts":"2026-12-18T17:20:01.023Z","method":"/etcdserverpb.KV/Put","request":{"key":"a","value_size":3},
- *      "user":"alice","address":"10.0.0.7:51234","code":"OK","revision":42,"took_ms":0.9}
+ *      "user":"alice","address":"10.0.0.7:51234","code":"OK","changed":true,"revision":42,"took_ms":0.9}
  *
  * A watch stream has a line for each request, which says whether it was allowed, and one when it ends.
  */
@@ -18,11 +18,12 @@ import {
 } from "@etcd-ts/api/etcdserverpb";
 import { shortened } from "@etcd-ts/cli";
 import type { ServerCall, StatusCode } from "@etcd-ts/grpc";
-import type { Budget, Task } from "@etcd-ts/store";
-import { decodeTxnStart } from "@etcd-ts/store";
+import type { Budget, Task, TxnResult } from "@etcd-ts/store";
+import { decodeTxnStart, isReadOnlyTxn } from "@etcd-ts/store";
 import type { Authentication } from "../../auth/authentication.js";
 import type { Clock, LineSink } from "../../env.js";
 import type { CallListener, CallRecord } from "./call-listeners.js";
+import { isRead, onlyReads } from "./reading-methods.js";
 import { keyText, shownMessage, txnJsonTask } from "./shown-request.js";
 
 export interface AuditPorts {
@@ -32,27 +33,39 @@ export interface AuditPorts {
   currentRevision(): number;
 }
 
+export type OpResult = TxnResult["responses"][number];
+
+/** Their lines say whether they have changed a key. */
+const keyWrites: ReadonlySet<string> = new Set([kv.put.path, kv.deleteRange.path, kv.txn.path]);
+
 export class AuditLog implements CallListener {
   readonly #ports: AuditPorts;
   readonly #calls = new WeakMap<ServerCall, AuditedCall>();
+  readonly #isWritesOnly: boolean;
 
-  constructor(ports: AuditPorts) {
+  constructor(ports: AuditPorts, { isWritesOnly }: { readonly isWritesOnly: boolean } = { isWritesOnly: false }) {
     this.#ports = ports;
+    this.#isWritesOnly = isWritesOnly;
   }
 
-  hears(): boolean {
-    return true;
+  hears(method: AnyMethod): boolean {
+    return !this.#isWritesOnly || !isRead(method);
   }
 
   begin(call: ServerCall, method: AnyMethod): CallRecord {
-    const audited = new AuditedCall(this.#ports, call, method);
-    if (method.path === kv.txn.path || method.path === watch.watch.path) this.#calls.set(call, audited);
+    const audited = new AuditedCall(this.#ports, call, method, { isWritesOnly: this.#isWritesOnly });
+    if (keyWrites.has(method.path) || method.path === watch.watch.path) this.#calls.set(call, audited);
     return audited;
   }
 
   /** Run this before a large transaction is proposed or read. Until then its line has only its beginning. */
   *txnDecoded(call: ServerCall, request: TxnRequest, budget: Budget): Task<void> {
-    this.#calls.get(call)?.setRequest(yield* txnJsonTask(request, budget));
+    this.#calls.get(call)?.setTxn(request, yield* txnJsonTask(request, budget));
+  }
+
+  /** Call this when the call's own entry has been applied, and not for a repeat. */
+  applied(call: ServerCall, result: OpResult): void {
+    if (result.kind !== "range" && hasChanged(result)) this.#calls.get(call)?.changed(result.revision);
   }
 
   /** Call this before the transaction's response is sent. */
@@ -81,8 +94,18 @@ class AuditedCall implements CallRecord {
   /** The request is kept as JSON. */
   #request = "";
   #branch = "";
+  readonly #isWritesOnly: boolean;
+  #isLeftOut = false;
+  /** The revision that this call has made. */
+  #madeRevision: number | undefined;
 
-  constructor(ports: AuditPorts, call: ServerCall, method: AnyMethod) {
+  constructor(
+    ports: AuditPorts,
+    call: ServerCall,
+    method: AnyMethod,
+    { isWritesOnly }: { readonly isWritesOnly: boolean },
+  ) {
+    this.#isWritesOnly = isWritesOnly;
     this.#ports = ports;
     this.#call = call;
     this.#method = method;
@@ -92,11 +115,17 @@ class AuditedCall implements CallRecord {
     const { path } = this.#method;
     // A lease that is kept alive says so every few seconds.
     if (path === lease.leaseKeepAlive.path || path === watch.watch.path) return;
-    this.#request = requestJson(this.#method, message);
+    this.#isLeftOut = this.#isWritesOnly && onlyReads(this.#method, message);
+    if (!this.#isLeftOut) this.#request = requestJson(this.#method, message);
   }
 
-  setRequest(json: string): void {
+  setTxn(request: TxnRequest, json: string): void {
+    this.#isLeftOut = this.#isWritesOnly && isReadOnlyTxn(request);
     this.#request = json;
+  }
+
+  changed(revision: number): void {
+    this.#madeRevision = revision;
   }
 
   txnRan(succeeded: boolean): void {
@@ -109,11 +138,16 @@ class AuditedCall implements CallRecord {
   }
 
   ended(code: StatusCode): void {
+    if (this.#isLeftOut) return;
     const { clock, currentRevision } = this.#ports;
     if (this.#method.clientStreaming) this.#request = "";
-    const revision = code === 0 ? `,"revision":${currentRevision()}` : "";
+    const made = this.#madeRevision;
+    // A call that has failed without a result may still be applied.
+    const isKnown = code === 0 || made !== undefined;
+    const changed = isKnown && keyWrites.has(this.#method.path) ? `,"changed":${made !== undefined}` : "";
+    const revision = isKnown ? `,"revision":${made ?? currentRevision()}` : "";
     const took = Math.max(0, clock.now() - this.#call.arrivedMs).toFixed(3);
-    this.#write(`,"code":"${grpcCodeNames[code]}"${this.#branch}${revision},"took_ms":${took}`);
+    this.#write(`,"code":"${grpcCodeNames[code]}"${this.#branch}${changed}${revision},"took_ms":${took}`);
   }
 
   #write(result: string): void {
@@ -127,6 +161,11 @@ class AuditedCall implements CallRecord {
     const head = `{"ts":"${timeText(clock.wallTime())}","method":"${this.#method.path}"${request}`;
     lines.write(`${head}${who}${name},"address":"${peer.address}"${way}${result}}\n`);
   }
+}
+
+function hasChanged(result: OpResult): boolean {
+  if (result.kind === "txn") return result.responses.some(hasChanged);
+  return result.kind === "put" || (result.kind === "deleteRange" && result.deleted > 0);
 }
 
 let lastMs = 0;
