@@ -136,6 +136,7 @@ const rows: readonly Row[] = [
   row(retries.position, {}, anybody("ok")),
   row(space.usage, {}, root("ok")),
   row(load.quotas, {}, root("ok")),
+  row(load.clients, {}, root("ok")),
   row(load.top, { durationMs: 1 }, root("ok")),
   row(backup.journal, {}, root("ok")),
   row(auth.authenticate, { name: "reader", password: "reader" }, anybody("ok")),

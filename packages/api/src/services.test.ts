@@ -13,7 +13,7 @@ it("has every RPC of etcd 3.7, and our own", () => {
     "etcdserverpb.Maintenance": 8,
     "etcdserverpb.Watch": 1,
     "grpc.health.v1.Health": 3,
-    "loadpb.Load": 2,
+    "loadpb.Load": 3,
     "retrypb.Retries": 1,
     "spacepb.Space": 1,
     "v3electionpb.Election": 5,

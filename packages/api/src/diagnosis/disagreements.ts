@@ -2,7 +2,7 @@
 
 import type { ClusterState, ReportedMember } from "./cluster-state.js";
 import { linkOf, type Watched } from "./progress.js";
-import type { Position } from "./progress-view.js";
+import type { CertificateFault, Position } from "./progress-view.js";
 
 export type Disagreement =
   /** `members` have lower revisions than `ahead` at the same index. */
@@ -16,7 +16,12 @@ export type Disagreement =
       readonly isFounder: boolean;
     }
   /** The TLS connections from `member` to `peer` fail. */
-  | { readonly kind: "certificateRefused"; readonly member: ReportedMember; readonly peer: ReportedMember }
+  | {
+      readonly kind: "certificateRefused";
+      readonly member: ReportedMember;
+      readonly peer: ReportedMember;
+      readonly fault?: CertificateFault | undefined;
+    }
   /** The clock of `member` is ahead of that of `peer`, or behind if `seconds` is negative. */
   | {
       readonly kind: "clockApart";
@@ -70,14 +75,28 @@ export function strangerFindings({ members, outsiders = [] }: ClusterState): rea
   });
 }
 
-/** Each pair is named once. */
+/** A pair is named once for each cause. A direction whose cause is known comes before one whose cause is not. */
 export function certificateFindings({ members }: ClusterState): readonly Disagreement[] {
   const isRefused = (from: ReportedMember, to: ReportedMember): boolean =>
     to.probe.kind !== "unstarted" && linkOf(from, to)?.isCertificateRefused === true;
-  return members.flatMap((member, index) =>
+  const isRepeated = (member: ReportedMember, peer: ReportedMember): boolean => {
+    if (!isRefused(peer, member)) return false;
+    const [fault, reverse] = [linkOf(member, peer)?.certificateFault, linkOf(peer, member)?.certificateFault];
+    if ((fault === undefined) !== (reverse === undefined)) return fault === undefined;
+    const isSame = fault === undefined || (fault.reason === reverse?.reason && fault.owner !== reverse.owner);
+    return isSame && members.indexOf(peer) < members.indexOf(member);
+  };
+  return members.flatMap((member) =>
     members
-      .filter((peer, at) => isRefused(member, peer) && !(at < index && isRefused(peer, member)))
-      .map((peer): Disagreement => ({ kind: "certificateRefused", member, peer })),
+      .filter((peer) => isRefused(member, peer) && !isRepeated(member, peer))
+      .map(
+        (peer): Disagreement => ({
+          kind: "certificateRefused",
+          member,
+          peer,
+          fault: linkOf(member, peer)?.certificateFault,
+        }),
+      ),
   );
 }
 

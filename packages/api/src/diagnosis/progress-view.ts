@@ -60,10 +60,23 @@ export interface LinkView {
   readonly largeSeconds: number;
   /** The time that small requests have lost in delays as long as a retransmission. */
   readonly delayedSeconds?: number | undefined;
+  /** A new TLS connection was accepted by both ends. Releases before 2.0 do not test that. */
+  readonly hasShakenHands?: boolean | undefined;
   readonly isCertificateRefused?: boolean | undefined;
+  /** Why it was refused. Releases before 2.0 do not say. */
+  readonly certificateFault?:
+    | {
+        /** Whose certificate the other end does not accept. */
+        readonly owner: "self" | "peer";
+        /** `closed`: the peer closed the connection without an alert. `incompatible`: its alert names no certificate. */
+        readonly reason: "untrusted" | "expired" | "address" | "refused" | "closed" | "incompatible";
+      }
+    | undefined;
   /** By at least this much the peer's clock is ahead, or behind if it is negative. */
   readonly clockOffsetSeconds?: number | undefined;
 }
+
+export type CertificateFault = NonNullable<LinkView["certificateFault"]>;
 
 /** Members of one cluster that keep calling the reporting member as their peer, and that it refuses. */
 export interface Strangers {

@@ -106,7 +106,7 @@ function watchSentence(finding: ProgressFinding | Disagreement, words: Diagnosis
     case "calledByStrangers":
       return words.foundStrangers(name, finding.callers, finding.requests);
     case "certificateRefused":
-      return words.foundCertificateRefused(name, nameOf(finding.peer));
+      return words.foundCertificateRefused(name, nameOf(finding.peer), finding.fault);
     case "clockApart":
       return (finding.seconds > 0 ? words.foundClockAhead : words.foundClockBehind)(
         name,

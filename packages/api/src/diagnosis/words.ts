@@ -1,6 +1,8 @@
 /** The English texts of findings and their remedies. The console adds translations. */
 
+import { certificateCause } from "./certificate-causes.js";
 import { salvageWords } from "./damage-advice.js";
+import type { CertificateFault } from "./progress-view.js";
 import { type ResourceWords, resourceWords } from "./resource-words.js";
 
 /** Follows each step that gives a member a new data directory. An old log would bring the old state back. */
@@ -102,8 +104,8 @@ export const diagnosisWords = {
     `The members' data differ: at the same log index, the revision is lower on ${members} than on ${ahead}. They were probably restored from different snapshots.`,
   foundStrangers: (member: string, callers: number, requests: number): string =>
     `${member} has refused ${requests} requests from ${callers === 1 ? "a member" : `${callers} members`} of another cluster, which takes it for one of its own. It may have started with an empty data directory, and founded a cluster by itself.`,
-  foundCertificateRefused: (member: string, peer: string): string =>
-    `TLS connections from ${member} to the peer port of ${peer} fail, probably because one refuses the other's certificate.`,
+  foundCertificateRefused: (member: string, peer: string, fault?: CertificateFault): string =>
+    `TLS connections from ${member} to the peer port of ${peer} fail, ${certificateCause(member, peer, fault)}.`,
   foundClockAhead: (member: string, peer: string, seconds: number): string =>
     `The clock of ${member} is ${seconds} s ahead of that of ${peer}.`,
   foundClockBehind: (member: string, peer: string, seconds: number): string =>

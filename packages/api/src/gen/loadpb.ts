@@ -1196,3 +1196,435 @@ export function encodeLaggingWatcher(message: LaggingWatcherInit, target: Uint8A
   return at;
 }
 
+export interface ClientsRequest {
+}
+
+export interface ClientsRequestInit {
+}
+
+export function createClientsRequest(_fields: ClientsRequestInit = {}): ClientsRequest {
+  return {};
+}
+
+/** Byte fields are views of `bytes`. Throws DecodeError. */
+export function decodeClientsRequest(bytes: Uint8Array, start = 0, end: number = bytes.length): ClientsRequest {
+  beginMessage(bytes, start, end);
+  return readClientsRequest(bytes, start, end);
+}
+
+/** Reads a message that is part of another one. */
+export function readClientsRequest(bytes: Uint8Array, start: number, end: number): ClientsRequest {
+  let pos = start;
+  while (pos < end) {
+    let tag = bytes[pos++] as number;
+    if (tag >= 0x80) {
+      tag = readTag(bytes, pos - 1, end);
+      pos = cursor;
+    }
+    pos = skipField(bytes, tag, pos, end);
+  }
+  return {};
+}
+
+/** Bytes that `encodeClientsRequest` writes. */
+export function sizeClientsRequest(_message: ClientsRequestInit): number {
+  return 0;
+}
+
+/** Writes nothing: the message has no fields. Returns `offset`. */
+export function encodeClientsRequest(_message: ClientsRequestInit, _target: Uint8Array, offset: number): number {
+  return offset;
+}
+
+/** Each list has at most 32 rows. */
+export interface ClientsResponse {
+  readonly header: ResponseHeader | undefined;
+  readonly authorities: readonly AuthorityUse[];
+  /** The clients whose certificate is about to expire or has expired, the earliest first. */
+  readonly expiring: readonly CertifiedClient[];
+}
+
+export interface ClientsResponseInit {
+  readonly header?: ResponseHeaderInit | undefined;
+  readonly authorities?: readonly AuthorityUseInit[] | undefined;
+  readonly expiring?: readonly CertifiedClientInit[] | undefined;
+}
+
+export function createClientsResponse(fields: ClientsResponseInit = {}): ClientsResponse {
+  return {
+    header: fields.header === undefined ? undefined : createResponseHeader(fields.header),
+    authorities: fields.authorities?.map((item) => createAuthorityUse(item)) ?? [],
+    expiring: fields.expiring?.map((item) => createCertifiedClient(item)) ?? [],
+  };
+}
+
+/** Byte fields are views of `bytes`. Throws DecodeError. */
+export function decodeClientsResponse(bytes: Uint8Array, start = 0, end: number = bytes.length): ClientsResponse {
+  beginMessage(bytes, start, end);
+  return readClientsResponse(bytes, start, end);
+}
+
+/** Reads a message that is part of another one. */
+export function readClientsResponse(bytes: Uint8Array, start: number, end: number): ClientsResponse {
+  let headerStart = -1;
+  let headerEnd = -1;
+  let authorities: AuthorityUse[] | undefined;
+  let expiring: CertifiedClient[] | undefined;
+  let twice = false;
+  let pos = start;
+  while (pos < end) {
+    let tag = bytes[pos++] as number;
+    if (tag >= 0x80) {
+      tag = readTag(bytes, pos - 1, end);
+      pos = cursor;
+    }
+    switch (tag) {
+      case 10: // header = 1
+        if (headerStart >= 0) twice = true;
+        headerEnd = readLength(bytes, pos, end);
+        headerStart = cursor;
+        pos = headerEnd += cursor;
+        break;
+      case 18: { // authorities = 2
+        const length = readLength(bytes, pos, end);
+        pos = cursor;
+        const item = readAuthorityUse(bytes, pos, pos + length);
+        if (authorities === undefined) authorities = [item];
+        else authorities.push(item);
+        pos += length;
+        break;
+      }
+      case 26: { // expiring = 3
+        const length = readLength(bytes, pos, end);
+        pos = cursor;
+        const item = readCertifiedClient(bytes, pos, pos + length);
+        if (expiring === undefined) expiring = [item];
+        else expiring.push(item);
+        pos += length;
+        break;
+      }
+      default:
+        pos = skipField(bytes, tag, pos, end);
+    }
+  }
+  if (twice) return readClientsResponseMerged(mergeRepeated(bytes, start, end, mergeRulesClientsResponse));
+  return {
+    header: headerStart < 0 ? undefined : readResponseHeader(bytes, headerStart, headerEnd),
+    authorities: authorities ?? [],
+    expiring: expiring ?? [],
+  };
+}
+
+const mergeRulesClientsResponse: readonly MergeRule[] = [[1, 0]];
+
+function readClientsResponseMerged(merged: Uint8Array): ClientsResponse {
+  return readClientsResponse(merged, 0, merged.length);
+}
+
+/** Bytes that `encodeClientsResponse` writes. */
+export function sizeClientsResponse(message: ClientsResponseInit): number {
+  let size = 0;
+  const header = message.header;
+  if (header !== undefined) size += 1 + sizeLengthPrefixed(sizeResponseHeader(header));
+  const authorities = message.authorities;
+  if (authorities !== undefined) {
+    for (const item of authorities) size += 1 + sizeLengthPrefixed(sizeAuthorityUse(item));
+  }
+  const expiring = message.expiring;
+  if (expiring !== undefined) {
+    for (const item of expiring) size += 1 + sizeLengthPrefixed(sizeCertifiedClient(item));
+  }
+  return size;
+}
+
+/** Writes the message at `offset`; returns the offset after it. `target` must have room for `sizeClientsResponse` bytes. */
+export function encodeClientsResponse(message: ClientsResponseInit, target: Uint8Array, offset: number): number {
+  let at = offset;
+  const header = message.header;
+  if (header !== undefined) {
+    target[at++] = 10;
+    const end = encodeResponseHeader(header, target, at + 1);
+    target[at] = end - at - 1;
+    at = end;
+  }
+  const authorities = message.authorities;
+  if (authorities !== undefined) {
+    for (const item of authorities) {
+      target[at++] = 18;
+      at = writeVarint32(target, at, sizeAuthorityUse(item));
+      at = encodeAuthorityUse(item, target, at);
+    }
+  }
+  const expiring = message.expiring;
+  if (expiring !== undefined) {
+    for (const item of expiring) {
+      target[at++] = 26;
+      at = writeVarint32(target, at, sizeCertifiedClient(item));
+      at = encodeCertifiedClient(item, target, at);
+    }
+  }
+  checkFits(target, at);
+  return at;
+}
+
+/** A certificate in the member's CA file, and the clients whose certificates lead to it. */
+export interface AuthorityUse {
+  readonly name: string;
+  /** SHA-256, as OpenSSL prints it. */
+  readonly fingerprint: string;
+  readonly clients: readonly CertifiedClient[];
+  /** Includes the clients that are not listed. */
+  readonly clientCount: number;
+}
+
+export interface AuthorityUseInit {
+  readonly name?: string | undefined;
+  readonly fingerprint?: string | undefined;
+  readonly clients?: readonly CertifiedClientInit[] | undefined;
+  readonly clientCount?: number | undefined;
+}
+
+export function createAuthorityUse(fields: AuthorityUseInit = {}): AuthorityUse {
+  return {
+    name: fields.name ?? "",
+    fingerprint: fields.fingerprint ?? "",
+    clients: fields.clients?.map((item) => createCertifiedClient(item)) ?? [],
+    clientCount: fields.clientCount ?? 0,
+  };
+}
+
+/** Byte fields are views of `bytes`. Throws DecodeError. */
+export function decodeAuthorityUse(bytes: Uint8Array, start = 0, end: number = bytes.length): AuthorityUse {
+  beginMessage(bytes, start, end);
+  return readAuthorityUse(bytes, start, end);
+}
+
+/** Reads a message that is part of another one. */
+export function readAuthorityUse(bytes: Uint8Array, start: number, end: number): AuthorityUse {
+  let name: string = "";
+  let fingerprint: string = "";
+  let clients: CertifiedClient[] | undefined;
+  let clientCount: number = 0;
+  let seen = 0;
+  let repeated = 0;
+  let pos = start;
+  while (pos < end) {
+    let tag = bytes[pos++] as number;
+    if (tag >= 0x80) {
+      tag = readTag(bytes, pos - 1, end);
+      pos = cursor;
+    }
+    switch (tag) {
+      case 10: // name = 1
+        repeated |= seen & 1;
+        seen |= 1;
+        name = readString(bytes, pos, end);
+        pos = cursor;
+        break;
+      case 18: // fingerprint = 2
+        repeated |= seen & 2;
+        seen |= 2;
+        fingerprint = readString(bytes, pos, end);
+        pos = cursor;
+        break;
+      case 26: { // clients = 3
+        const length = readLength(bytes, pos, end);
+        pos = cursor;
+        const item = readCertifiedClient(bytes, pos, pos + length);
+        if (clients === undefined) clients = [item];
+        else clients.push(item);
+        pos += length;
+        break;
+      }
+      case 32: // client_count = 4
+        repeated |= seen & 4;
+        seen |= 4;
+        clientCount = readInt64Number(bytes, pos, end);
+        pos = cursor;
+        break;
+      default:
+        pos = skipField(bytes, tag, pos, end);
+    }
+  }
+  if (repeated !== 0) noteNotCanonical();
+  return {
+    name,
+    fingerprint,
+    clients: clients ?? [],
+    clientCount,
+  };
+}
+
+/** Bytes that `encodeAuthorityUse` writes. */
+export function sizeAuthorityUse(message: AuthorityUseInit): number {
+  let size = 0;
+  const name = message.name;
+  if (name !== undefined && name !== "") size += 1 + sizeString(name);
+  const fingerprint = message.fingerprint;
+  if (fingerprint !== undefined && fingerprint !== "") size += 1 + sizeString(fingerprint);
+  const clients = message.clients;
+  if (clients !== undefined) {
+    for (const item of clients) size += 1 + sizeLengthPrefixed(sizeCertifiedClient(item));
+  }
+  const clientCount = message.clientCount;
+  if (clientCount !== undefined && clientCount !== 0) size += 1 + sizeNumber(clientCount);
+  return size;
+}
+
+/** Writes the message at `offset`; returns the offset after it. `target` must have room for `sizeAuthorityUse` bytes. */
+export function encodeAuthorityUse(message: AuthorityUseInit, target: Uint8Array, offset: number): number {
+  let at = offset;
+  const name = message.name;
+  if (name !== undefined && name !== "") {
+    target[at++] = 10;
+    at = writeString(target, at, name);
+  }
+  const fingerprint = message.fingerprint;
+  if (fingerprint !== undefined && fingerprint !== "") {
+    target[at++] = 18;
+    at = writeString(target, at, fingerprint);
+  }
+  const clients = message.clients;
+  if (clients !== undefined) {
+    for (const item of clients) {
+      target[at++] = 26;
+      at = writeVarint32(target, at, sizeCertifiedClient(item));
+      at = encodeCertifiedClient(item, target, at);
+    }
+  }
+  const clientCount = message.clientCount;
+  if (clientCount !== undefined && clientCount !== 0) {
+    target[at++] = 32;
+    at = writeNumber(target, at, clientCount);
+  }
+  checkFits(target, at);
+  return at;
+}
+
+/** The connections from one address with one certificate. */
+export interface CertifiedClient {
+  /** The common name, or else the whole subject. */
+  readonly name: string;
+  readonly address: string;
+  /** Hexadecimal. */
+  readonly serial: string;
+  /** Unix time. */
+  readonly notAfterMs: number;
+}
+
+export interface CertifiedClientInit {
+  readonly name?: string | undefined;
+  readonly address?: string | undefined;
+  readonly serial?: string | undefined;
+  readonly notAfterMs?: number | undefined;
+}
+
+export function createCertifiedClient(fields: CertifiedClientInit = {}): CertifiedClient {
+  return {
+    name: fields.name ?? "",
+    address: fields.address ?? "",
+    serial: fields.serial ?? "",
+    notAfterMs: fields.notAfterMs ?? 0,
+  };
+}
+
+/** Byte fields are views of `bytes`. Throws DecodeError. */
+export function decodeCertifiedClient(bytes: Uint8Array, start = 0, end: number = bytes.length): CertifiedClient {
+  beginMessage(bytes, start, end);
+  return readCertifiedClient(bytes, start, end);
+}
+
+/** Reads a message that is part of another one. */
+export function readCertifiedClient(bytes: Uint8Array, start: number, end: number): CertifiedClient {
+  let name: string = "";
+  let address: string = "";
+  let serial: string = "";
+  let notAfterMs: number = 0;
+  let seen = 0;
+  let repeated = 0;
+  let pos = start;
+  while (pos < end) {
+    let tag = bytes[pos++] as number;
+    if (tag >= 0x80) {
+      tag = readTag(bytes, pos - 1, end);
+      pos = cursor;
+    }
+    switch (tag) {
+      case 10: // name = 1
+        repeated |= seen & 1;
+        seen |= 1;
+        name = readString(bytes, pos, end);
+        pos = cursor;
+        break;
+      case 18: // address = 2
+        repeated |= seen & 2;
+        seen |= 2;
+        address = readString(bytes, pos, end);
+        pos = cursor;
+        break;
+      case 26: // serial = 3
+        repeated |= seen & 4;
+        seen |= 4;
+        serial = readString(bytes, pos, end);
+        pos = cursor;
+        break;
+      case 32: // not_after_ms = 4
+        repeated |= seen & 8;
+        seen |= 8;
+        notAfterMs = readInt64Number(bytes, pos, end);
+        pos = cursor;
+        break;
+      default:
+        pos = skipField(bytes, tag, pos, end);
+    }
+  }
+  if (repeated !== 0) noteNotCanonical();
+  return {
+    name,
+    address,
+    serial,
+    notAfterMs,
+  };
+}
+
+/** Bytes that `encodeCertifiedClient` writes. */
+export function sizeCertifiedClient(message: CertifiedClientInit): number {
+  let size = 0;
+  const name = message.name;
+  if (name !== undefined && name !== "") size += 1 + sizeString(name);
+  const address = message.address;
+  if (address !== undefined && address !== "") size += 1 + sizeString(address);
+  const serial = message.serial;
+  if (serial !== undefined && serial !== "") size += 1 + sizeString(serial);
+  const notAfterMs = message.notAfterMs;
+  if (notAfterMs !== undefined && notAfterMs !== 0) size += 1 + sizeNumber(notAfterMs);
+  return size;
+}
+
+/** Writes the message at `offset`; returns the offset after it. `target` must have room for `sizeCertifiedClient` bytes. */
+export function encodeCertifiedClient(message: CertifiedClientInit, target: Uint8Array, offset: number): number {
+  let at = offset;
+  const name = message.name;
+  if (name !== undefined && name !== "") {
+    target[at++] = 10;
+    at = writeString(target, at, name);
+  }
+  const address = message.address;
+  if (address !== undefined && address !== "") {
+    target[at++] = 18;
+    at = writeString(target, at, address);
+  }
+  const serial = message.serial;
+  if (serial !== undefined && serial !== "") {
+    target[at++] = 26;
+    at = writeString(target, at, serial);
+  }
+  const notAfterMs = message.notAfterMs;
+  if (notAfterMs !== undefined && notAfterMs !== 0) {
+    target[at++] = 32;
+    at = writeNumber(target, at, notAfterMs);
+  }
+  checkFits(target, at);
+  return at;
+}
+

@@ -661,6 +661,20 @@ const loadpbTopResponseCodec: MessageCodec<loadpb.TopResponse, loadpb.TopRespons
   size: loadpb.sizeTopResponse,
   encode: loadpb.encodeTopResponse,
 };
+const loadpbClientsRequestCodec: MessageCodec<loadpb.ClientsRequest, loadpb.ClientsRequestInit> = {
+  typeName: "loadpb.ClientsRequest",
+  create: loadpb.createClientsRequest,
+  decode: loadpb.decodeClientsRequest,
+  size: loadpb.sizeClientsRequest,
+  encode: loadpb.encodeClientsRequest,
+};
+const loadpbClientsResponseCodec: MessageCodec<loadpb.ClientsResponse, loadpb.ClientsResponseInit> = {
+  typeName: "loadpb.ClientsResponse",
+  create: loadpb.createClientsResponse,
+  decode: loadpb.decodeClientsResponse,
+  size: loadpb.sizeClientsResponse,
+  encode: loadpb.encodeClientsResponse,
+};
 const retrypbPositionRequestCodec: MessageCodec<retrypb.PositionRequest, retrypb.PositionRequestInit> = {
   typeName: "retrypb.PositionRequest",
   create: retrypb.createPositionRequest,
@@ -1339,6 +1353,8 @@ export const load: {
   readonly quotas: Method<loadpb.QuotasRequest, loadpb.QuotasRequestInit, loadpb.QuotasResponse, loadpb.QuotasResponseInit>;
   /** Measures this member's requests for a while, and responds with the busiest sources. */
   readonly top: Method<loadpb.TopRequest, loadpb.TopRequestInit, loadpb.TopResponse, loadpb.TopResponseInit>;
+  /** The certificates of the clients that are connected to this member. */
+  readonly clients: Method<loadpb.ClientsRequest, loadpb.ClientsRequestInit, loadpb.ClientsResponse, loadpb.ClientsResponseInit>;
 } = {
   quotas: {
     service: "loadpb.Load",
@@ -1359,6 +1375,16 @@ export const load: {
     clientStreaming: false,
     serverStreaming: false,
     httpPost: ["/v3/load/top"],
+  },
+  clients: {
+    service: "loadpb.Load",
+    name: "Clients",
+    path: "/loadpb.Load/Clients",
+    request: loadpbClientsRequestCodec,
+    response: loadpbClientsResponseCodec,
+    clientStreaming: false,
+    serverStreaming: false,
+    httpPost: ["/v3/load/clients"],
   },
 };
 

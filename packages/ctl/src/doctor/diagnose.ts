@@ -15,6 +15,7 @@ import { checkProgress } from "./progress.js";
 import { checkReplicas } from "./replicas.js";
 import { checkCertificates } from "./resources.js";
 import { type Survey, surveyCluster } from "./survey.js";
+import { askForClients, checkClientCertificates, checkPeerTrust } from "./trust.js";
 import { watchCluster } from "./watch.js";
 
 export async function diagnose(invocation: Context, connected: Connected): Promise<Diagnosis> {
@@ -22,9 +23,10 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
   const certificates = await readCertificates(surveyed, connected);
   // The metrics are those of the survey, so ages are counted from here.
   const nowMs = Date.now();
-  const [survey, destinations] = await Promise.all([
+  const [survey, destinations, clients] = await Promise.all([
     watchCluster(surveyed, connected),
     followClientUrls(surveyed, connected),
+    askForClients(surveyed, connected),
   ]);
   const { state, probes } = survey;
   const measured = state.members.flatMap((member): Measured[] => {
@@ -46,6 +48,7 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
   const availability = checkAvailability(survey, context);
   const isSilent = viewsIn(state).length === 0;
   const validities = checkCertificates(certificates, context, nowMs);
+  const trust = isSilent ? [] : checkPeerTrust(state);
   const condition = isSilent ? [] : [...checkMetrics(measured, context, nowMs), ...checkVersions(state.members)];
   const results = [
     ...checkIdentity(survey),
@@ -58,7 +61,10 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
     ...condition.filter(({ check }) => !availability.some((each) => each.check === check)),
     ...checkPreferredLeader(context),
     ...checkReplicas(state.members, measured),
-    ...(isSilent ? [] : validities),
+    // Dates that are in order must not read as an approval of certificates that the members refuse.
+    ...(isSilent ? [] : validities.filter(({ severity }) => severity !== "ok" || trust[0]?.severity !== "warning")),
+    ...trust,
+    ...checkClientCertificates(clients, nowMs),
   ];
   const status = (["critical", "warning"] as const).find((level) => results.some(({ severity }) => severity === level));
   return { status: status ?? "healthy", state, results };

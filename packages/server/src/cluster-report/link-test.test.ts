@@ -4,7 +4,7 @@ import { probeResponse } from "../peers/prober.js";
 import { testLink } from "./link-test.js";
 
 /** `msOf` gives the time of a request, or an error. Returns the result and the time that the test took. */
-async function tested(msOf, { offsetMs = 0, url = "http://peer", sendsLarge = true } = {}) {
+async function tested(msOf, { offsetMs = 0, sendsLarge = true } = {}) {
   let [now, count] = [0, 0];
   const post = async ({ body, timeoutMs }) => {
     const ms = msOf(body !== undefined, count++);
@@ -18,7 +18,7 @@ async function tested(msOf, { offsetMs = 0, url = "http://peer", sendsLarge = tr
     callback();
   };
   const ports = { clock: { now: () => now, wallTime: () => now, setTimer }, network: { post }, isWanted: () => true };
-  const link = await testLink(ports, { id: 2n, peerUrls: [url] }, { sendsLarge });
+  const link = await testLink(ports, { id: 2n, peerUrls: ["http://peer"] }, { sendsLarge });
   expect(now).toBeLessThan(2200);
   return link;
 }
@@ -47,19 +47,6 @@ test("a learner gets no large request", async () => {
 test("distance is not taken for a difference of the clocks", async () => {
   expect((await tested(() => 400)).clockOffsetSeconds).toBe(0);
   expect((await tested(() => 400, { offsetMs: -5000 })).clockOffsetSeconds).toBe(-4.8);
-});
-
-test("a closed connection points to a certificate only with TLS", async () => {
-  expect((await tested(() => "socket hang up", { url: "https://peer" })).isCertificateRefused).toBe(true);
-  expect((await tested(() => "socket hang up")).isCertificateRefused).toBeUndefined();
-});
-
-test.each([
-  ["stops", "connect ECONNREFUSED"],
-  ["is back at once", 2],
-])("a reset connection to a peer that %s points to no certificate", async (_, next) => {
-  const link = await tested((_, count) => (count === 0 ? "read ECONNRESET" : next), { url: "https://peer" });
-  expect(link.isCertificateRefused).toBeUndefined();
 });
 
 test("strangers count while they keep calling", () => {

@@ -22,7 +22,7 @@ export interface LinkTestPorts {
 }
 
 /** Doctor waits a little longer for the result, whatever the election timeout is. */
-const testMs = 2100;
+export const linkTestMs = 2100;
 /** The small requests before the large ones measure the round trip. Those after them look for lost packets. */
 const roundTripPhaseMs = 400;
 const roundTripCount = 8;
@@ -37,14 +37,11 @@ const retransmissionMs = 200;
 /** Go etcd repeats the query in its response, so that large packets are tested in both directions. Proxies may refuse 8 kB. */
 const query = `?padding=${"0".repeat(7000)}`;
 const responseBytesMax = 32 * 1024;
-/** So many connections in a row must be closed before a certificate is suspected. */
-const closedCountMin = 2;
 
 interface Attempt {
   readonly ms: number;
   readonly clockOffsetMs?: number | undefined;
   readonly error?: string;
-  readonly isRefused?: boolean;
 }
 
 /** Never rejects. A learner may be a replica on a slow link, so only voters exchange large requests. */
@@ -55,21 +52,18 @@ export async function testLink(
 ): Promise<LinkView> {
   const { clock } = ports;
   const beganMs = clock.now();
-  const endMs = beganMs + testMs;
+  const endMs = beganMs + linkTestMs;
   const untested = { id: String(peer.id), large: "unknown", largeSeconds: 0 } as const;
-  const failures: Attempt[] = [];
   const reach = async (url: string): Promise<{ readonly url: string; readonly first: Attempt }> => {
-    const first = await connect(ports, url, endMs);
+    const first = await attempt(ports, `${url}/raft/probing`, { endMs });
     if (first.error === undefined) return { url, first };
-    failures.push(first);
     throw new Error(first.error);
   };
   const { url, first } = await Promise.any(peer.peerUrls.map(reach)).catch(() => ({ url: "", first: undefined }));
   if (first === undefined) {
-    if (failures.some(({ isRefused }) => isRefused)) return { ...untested, isCertificateRefused: true };
     // The handshake of TLS has large packets too.
     const isSilent = sendsLarge && clock.now() >= endMs - retransmissionMs;
-    return isSilent ? { ...untested, large: "slow", largeSeconds: testMs / 1000 } : untested;
+    return isSilent ? { ...untested, large: "slow", largeSeconds: linkTestMs / 1000 } : untested;
   }
   // The first request may have had to connect, so at least one more measures the round trip.
   const small: Attempt[] = [];
@@ -87,23 +81,6 @@ export async function testLink(
   const delayedSeconds = Math.round(delays.reduce((sum, ms) => sum + ms, 0)) / 1000;
   const isLossy = large.large === "lost" && (delays.length > 1 || fastest.ms >= retransmissionMs);
   return { ...untested, ...large, ...(isLossy && { large: "slow" }), delayedSeconds, clockOffsetSeconds };
-}
-
-/**
- * A peer that refuses a certificate after the handshake only closes the connection. So does one that is stopping, but
- * that one does not go on doing so.
- */
-async function connect(ports: LinkTestPorts, url: string, endMs: number): Promise<Attempt> {
-  const usesTls = /^(https|unixs):/.test(url);
-  for (let count = 1; ; count++) {
-    const result = await attempt(ports, `${url}/raft/probing`, { endMs });
-    const { error = "" } = result;
-    if (usesTls && /certificate|x509|tls:|alert/i.test(error)) return { ...result, isRefused: true };
-    if (!usesTls || !/socket hang up|ECONNRESET|EPIPE/.test(error)) return result;
-    if (count === closedCountMin) return { ...result, isRefused: true };
-    await new Promise<void>((resolve) => ports.clock.setTimer(retransmissionMs, resolve));
-    if (!ports.isWanted()) return result;
-  }
 }
 
 /** The best of three decides, so that one delay of a busy member does not. */

@@ -6,6 +6,7 @@
 import { type LinkView, ProgressLog, type ProgressView, progressWindowMs, type Work } from "@etcd-ts/api";
 import type { Network, Timer } from "../env.js";
 import type { Member } from "../member/member.js";
+import { testHandshake } from "./handshake-test.js";
 import { testLink } from "./link-test.js";
 
 const sampleIntervalMs = 100;
@@ -28,14 +29,14 @@ interface Watch {
 
 export class ProgressWatch {
   readonly #member: Member;
-  readonly #network: Pick<Network, "post">;
+  readonly #network: Pick<Network, "post" | "openStream">;
   #watch: Watch | undefined;
   #timer: Timer | undefined;
   #askedMs = 0;
   #isReading = false;
   #isStopped = false;
 
-  constructor(member: Member, network: Pick<Network, "post">) {
+  constructor(member: Member, network: Pick<Network, "post" | "openStream">) {
     this.#member = member;
     this.#network = network;
   }
@@ -122,7 +123,11 @@ export class ProgressWatch {
     const peers = membership.members().filter(({ id, name }) => id !== memberId && name !== "");
     const ports = { clock, network: this.#network, isWanted };
     const test = async (peer: (typeof peers)[number]): Promise<void> => {
-      const link = await testLink(ports, peer, { sendsLarge: !isLearner && !peer.isLearner });
+      const [handshake, transfers] = await Promise.all([
+        testHandshake(ports, peer.peerUrls),
+        testLink(ports, peer, { sendsLarge: !isLearner && !peer.isLearner }),
+      ]);
+      const link = { ...transfers, ...handshake };
       const isKept = ({ id }: LinkView): boolean => id !== link.id && peers.some((each) => String(each.id) === id);
       watch.links = [...(watch.links ?? []).filter(isKept), link];
     };

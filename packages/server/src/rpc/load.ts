@@ -1,4 +1,4 @@
-/** loadpb.Load: quota rules with their use, and who loads this member. Our own; etcd has none like it. */
+/** loadpb.Load: quota rules with their use, who loads this member, and its clients' certificates. */
 
 import { load } from "@etcd-ts/api";
 import type { Member } from "../member/member.js";
@@ -7,6 +7,7 @@ import type { Quotas } from "../quotas/quotas.js";
 import type { Refusal } from "../refusal.js";
 import { waitLimits } from "../scheduler/limits.js";
 import { runSlices, unitSlices } from "../scheduler/slices.js";
+import type { ClientCertificates } from "../tls/client-certificates.js";
 import { type Handlers, unary } from "./method.js";
 
 const defaults = { durationMs: 2000, depth: 2, limit: 10 } as const;
@@ -22,6 +23,7 @@ export function loadServices(
   member: Pick<Member, "clock" | "headerFields" | "mvcc" | "requests">,
   quotas: Quotas,
   meter: LoadMeter,
+  certificates: ClientCertificates | undefined,
 ): Handlers {
   const { clock, mvcc } = member;
   return new Map([
@@ -29,6 +31,10 @@ export function loadServices(
       member.requests.confirm(context, () => {
         respond({ header: member.headerFields(mvcc.currentRevision()), quotas: quotas.currentStatuses() });
       });
+    }),
+
+    unary(load.clients, (_context, _request, respond) => {
+      respond({ header: member.headerFields(mvcc.currentRevision()), ...certificates?.report(clock.wallTime()) });
     }),
 
     unary(load.top, (context, request, respond) => {

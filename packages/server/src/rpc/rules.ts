@@ -81,6 +81,7 @@ const rules: { readonly [Name in keyof Services]: { readonly [Method in keyof Se
     leaseLeases: judged,
   },
   load: {
+    clients: { learner: "serves", access: "root" },
     quotas: root,
     top: { learner: "serves", access: "root" },
   },

@@ -7,6 +7,7 @@ import type { CallListener } from "../observability/telemetry/call-listeners.js"
 import { SlowCalls } from "../observability/telemetry/slow-requests.js";
 import { LoadMeter } from "../observability/top/load-meter.js";
 import { Quotas } from "../quotas/quotas.js";
+import type { ClientCertificates } from "../tls/client-certificates.js";
 import { Admission } from "./admission.js";
 import { authServices } from "./auth.js";
 import { backupServices } from "./backup.js";
@@ -28,7 +29,8 @@ import { type WatchServiceOptions, watchServices } from "./watch.js";
 export interface ServiceOptions extends KvServiceOptions, WatchServiceOptions, ClusterServiceOptions {
   /** See `Admission`. */
   readonly room?: ResponseBudget;
-  readonly audit?: Pick<AuditLog, "txnDecoded" | "watchHandled"> | undefined;
+  readonly audit?: Pick<AuditLog, "applied" | "txnDecoded" | "watchHandled"> | undefined;
+  readonly certificates?: ClientCertificates;
   readonly listeners?: readonly CallListener[];
 }
 
@@ -46,6 +48,7 @@ export function memberServices(member: Member, health: HealthService, options: S
   const admission = new Admission(member, options.room, listeners);
   const kv = kvServices(member, {
     ...options,
+    onApplied: options.audit?.applied.bind(options.audit),
     *inspectLargeTxn(context, request, budget) {
       if (options.audit !== undefined) yield* options.audit.txnDecoded(context.call, request, budget);
       return yield* checks.largeTxnRefusal(context, request, budget);
@@ -58,7 +61,7 @@ export function memberServices(member: Member, health: HealthService, options: S
       withWriteIds(member, checks.guard(handlers, "client"), options.maxTxnOps),
     ),
     retryServices(member),
-    loadServices(member, quotas, meter),
+    loadServices(member, quotas, meter, options.certificates),
     clusterServices(member, options),
     maintenanceServices(member),
     backupServices(member),

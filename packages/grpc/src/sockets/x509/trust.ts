@@ -65,6 +65,18 @@ export class TrustStore {
     return this.#anchors.some(({ x509 }) => x509.raw.equals(certificate.x509.raw));
   }
 
+  /** The trusted certificate that an accepted chain leads to. */
+  anchorOf(chain: readonly Certificate[]): Certificate | undefined {
+    for (const certificate of chain) {
+      if (this.includes(certificate)) return certificate;
+      const named = this.#anchors.filter(({ subject }) => subject === certificate.issuer);
+      // The chain was verified, so a signature matters only between authorities with the same name.
+      const anchor = named.length > 1 ? named.find(({ x509 }) => isSignedBy(certificate, x509)) : named[0];
+      if (anchor !== undefined) return anchor;
+    }
+    return undefined;
+  }
+
   get #anchors(): readonly Certificate[] {
     this.#parsed ??= this.#pem === undefined ? systemAnchors() : parseCertificates(this.#pem);
     return this.#parsed;
@@ -93,6 +105,15 @@ export class TrustStore {
     } catch (error) {
       return new CertificateError("CERT_REJECTED", `malformed certificate: ${(error as Error).message}`);
     }
+  }
+}
+
+function isSignedBy(certificate: Certificate, authority: Certificate["x509"]): boolean {
+  try {
+    return certificate.x509.verify(authority.publicKey);
+  } catch {
+    // A CA file may hold an authority whose key OpenSSL cannot read.
+    return false;
   }
 }
 

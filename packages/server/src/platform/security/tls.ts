@@ -24,8 +24,10 @@ import type { MemberConfig, TlsFiles, TlsVersion } from "../../config/member-con
 import type { Env } from "../../env.js";
 import { disallowed, misplaced, revoked, type ShownCertificate } from "../../tls/certificate-rules.js";
 import { openSslCiphers } from "../../tls/cipher-suites.js";
+import type { ClientCertificates } from "../../tls/client-certificates.js";
 import { handshakeFault } from "../../tls/handshake-faults.js";
 import type { PeerTls } from "../network/peer-http.js";
+import { trackCertificate } from "./presented-certificate.js";
 import { RevocationFile } from "./revocation-file.js";
 import { WatchedFiles } from "./watched-files.js";
 
@@ -115,6 +117,8 @@ export interface GuardOptions {
   readonly endpoint: "client" | "peer";
   /** Whether a certificate must be good for the address it comes from. */
   readonly checksAddress: boolean;
+  /** Keeps the certificates of the clients that are admitted. */
+  readonly certificates?: ClientCertificates;
 }
 
 /** Refuses clients whose certificate is not accepted, and logs why. Source: etcd embed/config_logging.go. */
@@ -146,6 +150,7 @@ export function tlsGuard(files: TlsFiles, env: TlsEnv, options: GuardOptions): T
     async admits(socket) {
       const error = await laterRefusal(socket, revocations, trust(), env, options).catch(String);
       if (error !== undefined) logRefusal(socket, error, "warn");
+      else if (options.certificates !== undefined) trackCertificate(socket, trust(), options.certificates);
       return error === undefined;
     },
     handshakeFailed,
