@@ -140,6 +140,10 @@ metrics:
   prometheusRule:
     enabled: false
     labels: {}
+  # A ConfigMap with the label grafana_dashboard, which Grafana's sidecar loads. One dashboard shows all releases.
+  dashboard:
+    enabled: false
+    labels: {}
 
 # A member that waits for a processor delays the cluster. A memory limit also sets the quota on keys and leases.
 resources:

@@ -34,10 +34,12 @@ export function metricNames(): ReadonlySet<string> {
   return new Set(text.match(/\b(etcd|grpc_server|process)_[a-z_]+(?=[{[ ]|\\n|")/g));
 }
 
-/** The rules that the manual adds to etcd's, as YAML. */
+/** The files that the manual and the chart use. */
+export const shippedFiles: string = join(repository, "deploy/helm/files");
+
+/** Our own rules, as YAML. */
 export function ownRules(): string {
-  const page = readFileSync(join(repository, "docs/operations/monitoring.md"), "utf8");
-  return /```yaml\n([^`]*)```/.exec(page)?.[1] ?? "";
+  return readFileSync(join(shippedFiles, "alerts.yaml"), "utf8");
 }
 
 /** The alerts that fire at some time. `rules` is the text of a rule file, and etcd's by default. */

@@ -17,7 +17,11 @@ export const variants: Readonly<Record<string, object>> = {
       retention: "1d12h",
     },
     restore: { enabled: true, history: "35b8f4e8", identitySecret: "identity" },
-    metrics: { serviceMonitor: { enabled: true, labels: { release: "a" } }, prometheusRule: { enabled: true } },
+    metrics: {
+      serviceMonitor: { enabled: true, labels: { release: "a" } },
+      prometheusRule: { enabled: true },
+      dashboard: { enabled: true },
+    },
     service: { ipFamilyPolicy: "PreferDualStack", annotations: { note: "a: b" } },
     topologySpread: { nodes: "DoNotSchedule", zones: "" },
     networkPolicy: { enabled: true, clientsFrom: [{ podSelector: {} }], metricsFrom: [{ namespaceSelector: {} }] },

@@ -156,10 +156,10 @@ export async function tryOwnRules(): Promise<boolean> {
     await recording.run(cluster.members, 24, checkHealth);
     const quiet = firing(recording.series, rules);
     await put(cluster, 7, new Uint8Array(valueBytes));
-    await recording.run(cluster.members, 16, checkHealth);
+    await recording.run(cluster.members, 24, checkHealth);
     const full = firing(recording.series, rules);
     console.log(`the manual's rules: firing [${quiet}] when quiet, and [${full}] near the quota`);
-    return quiet.length === 0 && full.join() === "etcdResourceLow";
+    return quiet.length === 0 && full.join() === "etcdNearQuota";
   } finally {
     await cluster.close();
   }

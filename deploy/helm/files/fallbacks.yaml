@@ -27,6 +27,7 @@ topologySpread: {}
 metrics:
   serviceMonitor: { interval: 30s, labels: {} }
   prometheusRule: { labels: {} }
+  dashboard: { labels: {} }
 config: {}
 podLabels: {}
 affinity: {}
