@@ -217,6 +217,9 @@ max-wal-bytes: 0
 # Audit log file, with one JSON line per call: user, operation, keys, client address and result. stderr writes to standard error. Empty disables it.
 audit-log:
 
+# Leave reads, watches, keep-alives and sign-ins out of the audit log.
+audit-log-writes-only: false
+
 # Directory that the member backs up the cluster's data into, as etcdctl backup does. Empty: none.
 backup-dir:
 

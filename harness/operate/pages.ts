@@ -59,6 +59,8 @@ async function follow(pages: readonly string[]): Promise<string> {
   const [client = 0, peer = 0] = await freePorts(2);
   const translate = (text: string): string =>
     text
+      .replace(/(cert init .*) m1=.*/, "$1 --install-dir=/etc/etcd/tls m1=127.0.0.1:2379")
+      .replace("--peer-urls=https://10.0.0.1", "--peer-urls=https://127.0.0.1")
       .replaceAll("/opt/etcd-ts", repository)
       .replaceAll("/usr/bin/etcd", join(foreignPrograms, "server"))
       .replace(/\/(etc|var\/lib)\//g, `${root}/$1/`)

@@ -28,13 +28,13 @@ const page = (name: string): string => blocks(name).join("\n");
 function onMember(n: number, commands: string): string {
   return (
     commands
-      .replace(/127\.0\.0\.1|(?<=address=)10\.0\.0\.1/g, `127.0.0.${n}`)
+      .replace(/127\.0\.0\.1|(?<=address=|https:\/\/)10\.0\.0\.1/g, `127.0.0.${n}`)
       .replace(/\bm1\b/g, `m${n}`)
       .replace(/(default\/|system\/|restart |--now )etcd\b/g, `$&${n}`)
       // One script starts all founders, so it must not wait for the first.
       .replace("enable --now", "$& --no-block")
-      // Every connection over loopback comes from this address, which a peer's certificate must name.
-      .replace("peer-ca IP:", "$&127.0.0.1,IP:")
+      .replaceAll("/etc/etcd/tls", `$&${n}`)
+      .replace("etcd.env >>", `etcd.env | sed s,/tls/,/tls${n}/, >>`)
   );
 }
 
@@ -52,11 +52,16 @@ ${[readToken, start].map(onEachMember).join("\n")}
 ${check}`.replaceAll("10.0.0.", "127.0.0.");
 }
 
+const securedMember = (): string =>
+  page("security.md")
+    .replace(/ m2=.*/, "")
+    .replaceAll("10.0.0.1", "127.0.0.1");
+
 /** Forms a cluster of three, secures it while it runs, and replaces a member under the new settings. */
 function securedCluster(): string {
-  const [authorities, ...steps] = blocks("security.md");
+  const [authorities = "", ...steps] = blocks("security.md");
   return `${clusterOfThree()}
-${authorities}
+${authorities.replaceAll("10.0.0.", "127.0.0.")}
 ${steps.slice(0, -1).map(onEachMember).join("\n")}
 ${steps.at(-1)}
   systemctl stop etcd3
@@ -66,15 +71,16 @@ ${steps.at(-1)}
   test "$(etcdctl get greeting --print-value-only)" = hello`;
 }
 
-/** The certificates of m2 and m3 lack the address that they connect from. The page's check must notice that after m1. */
+/** The certificates of m2 and m3 are for other addresses. The page's check must notice that after m1. */
 function wrongPeerCertificates(): string {
-  const [authorities, certificates, keys, clientPort, peerPort = ""] = blocks("security.md");
+  const [authorities = "", keys, clientPort, peerPort = ""] = blocks("security.md");
   return `${clusterOfThree()}
-${authorities}
-${onEachMember(certificates).replaceAll("peer-ca IP:127.0.0.1,", "peer-ca ")}
+${authorities.replace("10.0.0.1", "127.0.0.1")}
 ${[keys, clientPort].map(onEachMember).join("\n")}
-${onMember(1, peerPort).replace(doctorOfMembers, () => `if ${doctorOfMembers}; then exit 1; fi`)}
-  grep "rejected connection on peer endpoint.*certificate is valid for 127.0.0.2, not 127.0.0.1" <(journalctl --unit=etcd1)
+${onMember(1, peerPort)
+  .replace("etcdctl.sh", "$&; ETCDCTL_ENDPOINTS=https://127.0.0.1:2379")
+  .replace(doctorOfMembers, () => `if ${doctorOfMembers}; then exit 1; fi`)}
+  grep "rejected connection on peer endpoint.*certificate is valid for 10.0.0.2, not 127.0.0.1" <(journalctl --unit=etcd1)
   etcdctl put still serving`;
 }
 
@@ -132,11 +138,11 @@ const recipes: Readonly<Record<string, () => string>> = {
   backup: () => `${page("backup.md")}\n${page("restore.md")}\n${page("snapshots.md")}`,
   space: () => page("space.md"),
   move: () => page("move.md").replaceAll("/usr/bin/etcd", "/opt/go-etcd"),
-  certificates: () => page("security.md"),
+  certificates: securedMember,
   cluster: securedCluster,
   "peer-check": wrongPeerCertificates,
-  password: () => lostPassword(blocks("security.md").at(-1) ?? ""),
-  "password-tls": () => lostPassword(page("security.md")),
+  password: () => lostPassword((blocks("security.md").at(-1) ?? "").replace(/^source .*/, "")),
+  "password-tls": () => lostPassword(securedMember()),
   directories: () => writableDirectories,
   hardened: () => hardened,
   notify: () => withoutNotifyModule,

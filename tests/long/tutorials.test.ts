@@ -91,6 +91,6 @@ test("every command of Try a secured cluster succeeds", async () => {
   let printed = "";
   for (const block of script) printed += await type(`{\n${block}} </dev/null`);
   expect(printed).not.toMatch(/^failed: /m);
-  expect(await type("cat replace.log")).toContain("has caught up: promoted");
+  expect(printed).toContain("https://127.0.0.1:32379 is healthy");
   expect(printed).toContain("shop/open\ntrue\n");
 });
