@@ -99,6 +99,15 @@ test("it says where the logs have a gap", async () => {
   });
 });
 
+test("a call that a restore has undone is not the author", async () => {
+  const [line] = readFileSync(logs()[0], "utf8").match(/.*"app\/config".*/)!;
+  writeFileSync(
+    join(cluster.directory, "old.log"),
+    JSON.stringify({ ...JSON.parse(line), ts: "2020-01-01T00:00:00.000Z", user: "carol" }),
+  );
+  expect((await authors("app/config", [...logs(), "old.log"]))[0]).toBe("PUT certain Put alice");
+});
+
 test("it begins at the last compaction", async () => {
   await cluster.output("etcdctl compaction 5");
   const text = await cluster.output("etcdctl history app/config");

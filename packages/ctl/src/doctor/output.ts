@@ -50,7 +50,7 @@ export function diagnosisText({ status, state, results }: Diagnosis, columns?: n
   const isBrief = columns !== undefined && status !== "healthy";
   const lines = [
     ...(isBrief ? passedLines(results, width) : []),
-    ...sorted.flatMap((each) => (isBrief && each.severity === "ok" ? [] : resultLines(each, width))),
+    ...sorted.flatMap((each) => (isBrief && isSummarized(each) ? [] : resultLines(each, width))),
     "",
     ...wrap("", verdictOf(status, results), width),
     ...worstLines(
@@ -93,10 +93,15 @@ function plainTable(rows: readonly (readonly string[])[]): string {
   return lines.map((line) => `${line.trimEnd()}\n`).join("");
 }
 
+/** An operator who changes a CA needs the clients of each authority, whatever else is wrong. */
+function isSummarized({ check, severity }: CheckResult): boolean {
+  return severity === "ok" && check !== "clients";
+}
+
 /** The checks that have no other result than `ok`. */
 function passedLines(results: readonly CheckResult[], width: number): readonly string[] {
   const names = [...new Set(results.map(({ check }) => check))].filter((name) =>
-    results.every(({ check, severity }) => check !== name || severity === "ok"),
+    results.every((each) => each.check !== name || isSummarized(each)),
   );
   return names.length === 0 ? [] : wrap("[ok]".padEnd(prefixWidth), `${names.join(", ")}: passed.`, width);
 }

@@ -58,7 +58,10 @@ export function checkPeerTrust({ members }: ClusterState): readonly CheckResult[
       "Restart no member until that is fixed, because it could not connect again. The members use new files without a restart (docs/operations/certificates.md).";
     return [result("certificates", "warning", message, { text, commands: [] })];
   }
-  const untested = directions.filter(({ link }) => link?.hasShakenHands !== true);
+  // A member that is down has a finding of its own.
+  const live = directions.filter(({ from, to }) => from.probe.kind === "responded" && to.probe.kind === "responded");
+  const untested = live.filter(({ link }) => link?.hasShakenHands !== true);
+  if (untested.length === 0 && live.length < directions.length) return [];
   if (untested.length === 0)
     return [
       result(

@@ -113,10 +113,13 @@ function authorOf(line: AuditLine, certainty: Certainty): Author {
   };
 }
 
-/** A file may be given twice under two names, and the expiry of a lease has a line for each hundred keys. */
+/** A file may be given twice under two names. */
 function withAuthor(known: readonly Author[], author: Author): readonly Author[] {
   const lead = certainties.indexOf(author.certainty) - certainties.indexOf(known[0]?.certainty ?? "possible");
   if (lead > 0) return [author];
+  // Two calls make the same revision only if a restore has undone the first.
+  if (lead === 0 && author.certainty === "certain")
+    return (author.time ?? "") >= (known[0]?.time ?? "") ? [author] : known;
   const isKnown = known.some(
     ({ action, user, address }) => action === author.action && user === author.user && address === author.address,
   );

@@ -43,10 +43,19 @@ test("who did what to which key, from where, with which result", () => {
       address: "127.0.0.1:1",
       via: "gateway",
       code: "OK",
+      changed: false,
       revision: 42,
       took_ms: 2,
     },
   ]);
+});
+
+test("a write has the revision that it made, even if its caller is gone and the store has moved on", () => {
+  const call = new FakeCall();
+  const put = audit.begin(call, kv.put);
+  audit.applied(call, { kind: "put", revision: 40, prevKv: undefined });
+  put.ended(StatusCode.cancelled);
+  expect(lines[0]).toMatchObject({ changed: true, revision: 40 });
 });
 
 test("a refused call has no revision", () => {
