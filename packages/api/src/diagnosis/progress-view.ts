@@ -60,6 +60,8 @@ export interface LinkView {
   readonly largeSeconds: number;
   /** The time that small requests have lost in delays as long as a retransmission. */
   readonly delayedSeconds?: number | undefined;
+  /** Only the handshake has been tested so far. */
+  readonly isPending?: boolean | undefined;
   /** A new TLS connection was accepted by both ends. Releases before 2.0 do not test that. */
   readonly hasShakenHands?: boolean | undefined;
   readonly isCertificateRefused?: boolean | undefined;

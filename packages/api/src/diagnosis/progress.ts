@@ -183,7 +183,9 @@ export function pairsIn({ members }: ClusterState): readonly Pair[] {
 
 function pairOf(one: ReportedMember, other: ReportedMember): Pair {
   const ends = [one, other] as const;
-  const links = [linkOf(one, other), linkOf(other, one)].flatMap((link) => link ?? []);
+  const links = [linkOf(one, other), linkOf(other, one)].flatMap((link) =>
+    link === undefined || link.isPending ? [] : link,
+  );
   const [worst] = (["lost", "slow", "quick"] as const).flatMap((large) => links.filter((link) => link.large === large));
   if (worst === undefined) return { ends, large: "unknown", seconds: 0 };
   // A process that is late delays the requests, however good the link is.

@@ -122,14 +122,22 @@ export class ProgressWatch {
     watch.linksTestedMs = clock.now();
     const peers = membership.members().filter(({ id, name }) => id !== memberId && name !== "");
     const ports = { clock, network: this.#network, isWanted };
-    const test = async (peer: (typeof peers)[number]): Promise<void> => {
-      const [handshake, transfers] = await Promise.all([
-        testHandshake(ports, peer.peerUrls),
-        testLink(ports, peer, { sendsLarge: !isLearner && !peer.isLearner }),
-      ]);
-      const link = { ...transfers, ...handshake };
+    const report = (link: LinkView): void => {
       const isKept = ({ id }: LinkView): boolean => id !== link.id && peers.some((each) => String(each.id) === id);
       watch.links = [...(watch.links ?? []).filter(isKept), link];
+    };
+    const test = async (peer: (typeof peers)[number]): Promise<void> => {
+      const id = String(peer.id);
+      const transfers = testLink(ports, peer, { sendsLarge: !isLearner && !peer.isLearner });
+      const handshake = await testHandshake(ports, peer.peerUrls);
+      // On a busy machine, doctor may not wait for the end of the transfers.
+      if (
+        (handshake.hasShakenHands ?? handshake.isCertificateRefused) &&
+        !watch.links?.some((link) => link.id === id)
+      ) {
+        report({ id, large: "unknown", largeSeconds: 0, isPending: true, ...handshake });
+      }
+      report({ ...(await transfers), ...handshake });
     };
     await Promise.all(peers.map(test));
   }
