@@ -147,7 +147,7 @@ async function watchCalm(
 export async function tryOwnRules(): Promise<boolean> {
   const cluster = await Cluster.start({
     kinds: ["ours", "go", "ours"],
-    flags: [`--quota-backend-bytes=${8 * valueBytes}`],
+    flags: [`--quota-backend-bytes=${128 * valueBytes}`],
   });
   try {
     const rules = ownRules();
@@ -155,7 +155,8 @@ export async function tryOwnRules(): Promise<boolean> {
     const checkHealth = (): void => void fetch(`http://${cluster.endpoints[1]}/health`).catch(() => undefined);
     await recording.run(cluster.members, 24, checkHealth);
     const quiet = firing(recording.series, rules);
-    await put(cluster, 7, new Uint8Array(valueBytes));
+    // One at a time, because a burst would raise the alarm.
+    for (let n = 0; n < 104; n++) await cluster.members[0]?.client.kv.put(`key-${n}`, new Uint8Array(valueBytes));
     await recording.run(cluster.members, 24, checkHealth);
     const full = firing(recording.series, rules);
     console.log(`the manual's rules: firing [${quiet}] when quiet, and [${full}] near the quota`);

@@ -69,7 +69,10 @@ groups:
         labels: { severity: warning }
         annotations: { summary: An etcd member has replaced its damaged data in the last hour. Check its disk. }
       - alert: etcdNearQuota
-        expr: etcd_mvcc_db_total_size_in_use_in_bytes{job!=""} / (etcd_server_quota_backend_bytes{job!=""} > 0) > 0.8
+        # Go etcd reports no resources.
+        expr: >-
+          etcd_mvcc_db_total_size_in_use_in_bytes{job!=""} / (etcd_server_quota_backend_bytes{job!=""} > 0) > 0.8
+          or max without (resource) (etcd_ts_resource_state{job!="",resource="storage-quota"}) >= 1
         for: 10m
         labels: { severity: warning }
         annotations: { summary: An etcd database uses over 80% of its quota. }
