@@ -15,34 +15,34 @@ import { hindrances } from "./desk.js";
 
 const manual = new Page("docs/operations/security.md");
 
-test("the console says why root.crt is refused, and signs in with console.crt", async () => {
+test("the console says why root's certificate is refused, and signs in with one without a common name", async () => {
   const directory = mkdtempSync(join(tmpdir(), "etcd-console-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const env = { PATH: `${repository}/bin:${process.env.PATH}` };
   const run = (script, variables = {}) =>
     execFileSync("bash", ["-ec", script], { cwd: directory, env: { ...env, ...variables }, stdio: "pipe" });
-  run(manual.block("issue root", { "/etc/etcd": directory }) + manual.block("issue m1-server"));
+  run(manual.block("etcdutl cert init") + manual.block("etcd console").split("\n")[0]);
   const member = await Member.start({
     name: "m1",
     command: [process.execPath, join(repository, "bin/etcd")],
-    tls: { certificate: `${directory}/m1-server.crt`, key: `${directory}/m1-server.key` },
-    flags: ["--memory", "--client-cert-auth", `--trusted-ca-file=${directory}/ca.crt`],
+    tls: { certificate: `${directory}/certs/members/m1/server.crt`, key: `${directory}/certs/members/m1/server.key` },
+    flags: ["--memory", "--client-cert-auth", `--trusted-ca-file=${directory}/certs/members/m1/ca.crt`],
   });
   onTestFinished(() => member.close());
-  run(`etcdctl put greeting hello\n${manual.block("etcdctl auth enable")}`, {
-    ...{ ETCDCTL_ENDPOINTS: `https://${member.endpoint}`, ETCDCTL_CACERT: "ca.crt" },
-    ...{ ETCDCTL_CERT: "root.crt", ETCDCTL_KEY: "root.key", ETCDCTL_COMMAND_TIMEOUT: "1m" },
+  run(`etcdctl put greeting hello\n${manual.block("etcdctl auth enable").replace(/^source .*/, "")}`, {
+    ...{ ETCDCTL_ENDPOINTS: `https://${member.endpoint}`, ETCDCTL_CACERT: "certs/users/root/ca.crt" },
+    ...{
+      ETCDCTL_CERT: "certs/users/root/client.crt",
+      ETCDCTL_KEY: "certs/users/root/client.key",
+      ETCDCTL_COMMAND_TIMEOUT: "1m",
+    },
   });
 
   const address = `127.0.0.1:${await freePort()}`;
   const serve = async (name) => {
-    const words = {
-      "/etc/etcd/console": `/etc/etcd/${name}`,
-      "/etc/etcd": directory,
-      "127.0.0.1:2379": member.endpoint,
-    };
-    const command = `exec ${manual.block("etcd console", words).trim()} --listen-addr=${address}`;
-    const child = spawn("bash", ["-c", command], { env });
+    const [, line] = manual.block("etcd console", { "10.0.0.1:2379": member.endpoint }).split("\n");
+    const command = `exec ${line} --listen-addr=${address}`;
+    const child = spawn("bash", ["-c", command], { env, cwd: join(directory, "certs/users", name) });
     onTestFinished(() => void child.kill());
     let log = "";
     child.stderr.on("data", (text) => (log += text));

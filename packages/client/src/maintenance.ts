@@ -15,7 +15,7 @@ import {
   type SnapshotResponse,
   type StatusResponse,
 } from "@etcd-ts/api/etcdserverpb";
-import type { TopResponse } from "@etcd-ts/api/loadpb";
+import type { ClientsResponse, TopResponse } from "@etcd-ts/api/loadpb";
 import type { UsageResponse } from "@etcd-ts/api/spacepb";
 import type { Caller, CallOptions, WithHeader } from "./caller.js";
 
@@ -97,6 +97,11 @@ export class MaintenanceClient {
       { ...repeatable, endpoint },
       { ...options, timeoutMs },
     );
+  }
+
+  /** The authorities and the expiring certificates of a member's connected clients. For root only. */
+  clients(options: EndpointOptions = {}): Promise<WithHeader<ClientsResponse>> {
+    return this.#caller.unary(load.clients, {}, { ...repeatable, endpoint: options.endpoint }, options);
   }
 
   /**

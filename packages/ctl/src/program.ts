@@ -16,6 +16,7 @@ import { endpointCommand } from "./commands/endpoint.js";
 import { exportCommand } from "./commands/export.js";
 import { getCommand } from "./commands/get.js";
 import { groups } from "./commands/groups.js";
+import { historyCommand } from "./commands/history.js";
 import { importCommand } from "./commands/import.js";
 import { leaseCommand } from "./commands/lease.js";
 import { lockCommand } from "./commands/lock.js";
@@ -72,6 +73,7 @@ const root: Command = {
     ...[backupCommand, spaceCommand, quotaCommand, topCommand, doctorCommand, recoverCommand].map(
       (own): Command => ({ ...own, escapesOutput: true }),
     ),
+    historyCommand,
     exportCommand,
     importCommand,
     makeMirrorCommand,

@@ -676,6 +676,25 @@ export const messageDescriptors: Readonly<Record<string, MessageDescriptor>> = {
     { name: "revisions_behind", jsonName: "revisionsBehind", property: "revisionsBehind", number: 4, kind: "int64" },
     { name: "queued_bytes", jsonName: "queuedBytes", property: "queuedBytes", number: 5, kind: "int64" },
   ],
+  "loadpb.ClientsRequest": [
+  ],
+  "loadpb.ClientsResponse": [
+    { name: "header", jsonName: "header", property: "header", number: 1, kind: "message", presence: true, type: "etcdserverpb.ResponseHeader" },
+    { name: "authorities", jsonName: "authorities", property: "authorities", number: 2, kind: "message", repeated: true, type: "loadpb.AuthorityUse" },
+    { name: "expiring", jsonName: "expiring", property: "expiring", number: 3, kind: "message", repeated: true, type: "loadpb.CertifiedClient" },
+  ],
+  "loadpb.AuthorityUse": [
+    { name: "name", jsonName: "name", property: "name", number: 1, kind: "string" },
+    { name: "fingerprint", jsonName: "fingerprint", property: "fingerprint", number: 2, kind: "string" },
+    { name: "clients", jsonName: "clients", property: "clients", number: 3, kind: "message", repeated: true, type: "loadpb.CertifiedClient" },
+    { name: "client_count", jsonName: "clientCount", property: "clientCount", number: 4, kind: "int64" },
+  ],
+  "loadpb.CertifiedClient": [
+    { name: "name", jsonName: "name", property: "name", number: 1, kind: "string" },
+    { name: "address", jsonName: "address", property: "address", number: 2, kind: "string" },
+    { name: "serial", jsonName: "serial", property: "serial", number: 3, kind: "string" },
+    { name: "not_after_ms", jsonName: "notAfterMs", property: "notAfterMs", number: 4, kind: "int64" },
+  ],
   "membershippb.Attributes": [
     { name: "name", jsonName: "name", property: "name", number: 1, kind: "string" },
     { name: "client_urls", jsonName: "clientUrls", property: "clientUrls", number: 2, kind: "string", repeated: true },

@@ -6,6 +6,7 @@
 import { type LinkView, ProgressLog, type ProgressView, progressWindowMs, type Work } from "@etcd-ts/api";
 import type { Network, Timer } from "../env.js";
 import type { Member } from "../member/member.js";
+import { testHandshake } from "./handshake-test.js";
 import { testLink } from "./link-test.js";
 
 const sampleIntervalMs = 100;
@@ -28,14 +29,14 @@ interface Watch {
 
 export class ProgressWatch {
   readonly #member: Member;
-  readonly #network: Pick<Network, "post">;
+  readonly #network: Pick<Network, "post" | "openStream">;
   #watch: Watch | undefined;
   #timer: Timer | undefined;
   #askedMs = 0;
   #isReading = false;
   #isStopped = false;
 
-  constructor(member: Member, network: Pick<Network, "post">) {
+  constructor(member: Member, network: Pick<Network, "post" | "openStream">) {
     this.#member = member;
     this.#network = network;
   }
@@ -121,10 +122,22 @@ export class ProgressWatch {
     watch.linksTestedMs = clock.now();
     const peers = membership.members().filter(({ id, name }) => id !== memberId && name !== "");
     const ports = { clock, network: this.#network, isWanted };
-    const test = async (peer: (typeof peers)[number]): Promise<void> => {
-      const link = await testLink(ports, peer, { sendsLarge: !isLearner && !peer.isLearner });
+    const report = (link: LinkView): void => {
       const isKept = ({ id }: LinkView): boolean => id !== link.id && peers.some((each) => String(each.id) === id);
       watch.links = [...(watch.links ?? []).filter(isKept), link];
+    };
+    const test = async (peer: (typeof peers)[number]): Promise<void> => {
+      const id = String(peer.id);
+      const transfers = testLink(ports, peer, { sendsLarge: !isLearner && !peer.isLearner });
+      const handshake = await testHandshake(ports, peer.peerUrls);
+      // On a busy machine, doctor may not wait for the end of the transfers.
+      if (
+        (handshake.hasShakenHands ?? handshake.isCertificateRefused) &&
+        !watch.links?.some((link) => link.id === id)
+      ) {
+        report({ id, large: "unknown", largeSeconds: 0, isPending: true, ...handshake });
+      }
+      report({ ...(await transfers), ...handshake });
     };
     await Promise.all(peers.map(test));
   }

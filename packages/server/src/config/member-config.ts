@@ -136,6 +136,7 @@ export interface MemberConfig {
   readonly log: LogConfig;
   /** `stderr` or a path; "" = none. */
   readonly auditLog: string;
+  readonly auditLogWritesOnly: boolean;
 
   /** If it is empty, the member takes no backups. */
   readonly backupDir: string;

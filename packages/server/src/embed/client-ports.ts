@@ -61,6 +61,7 @@ import { HealthService } from "../rpc/health.js";
 import { reflectionServices } from "../rpc/reflection.js";
 import { memberServices } from "../rpc/services.js";
 import type { WorkQueue } from "../scheduler/scheduler.js";
+import { ClientCertificates } from "../tls/client-certificates.js";
 import { QuarantineGate, quarantineReason } from "./quarantine-gate.js";
 
 /** Scrapers and probes need few. */
@@ -90,6 +91,7 @@ export class ClientPorts {
   readonly #tls: TlsSource | undefined;
   readonly #quotas: Quotas;
   readonly #progress: ProgressWatch;
+  readonly #certificates = new ClientCertificates();
   readonly #gate: QuarantineGate;
   /** Loaded only when tracing is on; undefined when that has failed. */
   #spans: Promise<SpanExporter | undefined> | undefined;
@@ -117,6 +119,7 @@ export class ClientPorts {
       listeners: this.#listeners(member, audit),
       quotas: this.#quotas,
       audit,
+      certificates: this.#certificates,
     });
     const registry = new MetricsRegistry(member.metrics, {
       queue: member.scheduler.queues.scrapes,
@@ -242,7 +245,10 @@ export class ClientPorts {
       member.metrics.auditLinesDropped += count;
     };
     const { clock, authentication, mvcc } = member;
-    const audit = new AuditLog({ clock, lines, authentication, currentRevision: () => mvcc.currentRevision() });
+    const audit = new AuditLog(
+      { clock, lines, authentication, currentRevision: () => mvcc.currentRevision() },
+      { isWritesOnly: this.#config.auditLogWritesOnly },
+    );
     member.onTxnRan = (call, succeeded) => audit.txnRan(call, succeeded);
     member.onLeaseExpired = (lease, revision) =>
       reportExpiredKeys(member, { lease, revision }, (keys) => audit.leaseExpired(lease, revision, keys));
@@ -252,7 +258,11 @@ export class ClientPorts {
   #serviceOf({ isSecure, isPlain, only }: ClientPort): PortService {
     const kind = only === undefined ? {} : { only };
     if (!isSecure || this.#tls === undefined) return kind;
-    const guard = tlsGuard(this.#config.clientTls, this.#env, { endpoint: "client", checksAddress: false });
+    const guard = tlsGuard(this.#config.clientTls, this.#env, {
+      endpoint: "client",
+      checksAddress: false,
+      certificates: this.#certificates,
+    });
     return { ...kind, tls: this.#tls, guard, takesPlain: isPlain };
   }
 }
