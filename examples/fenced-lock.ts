@@ -8,9 +8,9 @@ const reports = etcd.keyspace("reports/");
 // The keys under a lock's name are its queue, so locks have a prefix of their own.
 await using lock = await etcd.lock("locks/report", { ttl: 10, timeoutMs: 60_000 });
 const report = await write(lock.signal);
-// However long this process was paused, the report is written only while the lock is held.
-const isWritten = await etcd.commit({ if: [lock.fence], then: [reports.op.put("latest", report)] });
-console.log(isWritten ? `wrote: ${report}` : "lost the lock: somebody else writes the report");
+// However long this process was paused, the report is written only while the lock is held. Otherwise the call rejects.
+await reports.put("latest", report, lock);
+console.log(`wrote: ${report}`);
 
 async function write(signal: AbortSignal): Promise<string> {
   await sleep(100, undefined, { signal });

@@ -1,6 +1,6 @@
 /** Keyspaces with Standard Schemas, against our member and Go etcd. tests/e2e/sdk-page.test.ts checks the types. */
 
-import { connect, InvalidValueError, json } from "@etcd-ts/client";
+import { connect, InvalidValueError, json, op } from "@etcd-ts/client";
 import * as v from "valibot";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import * as yup from "yup";
@@ -38,15 +38,15 @@ describe(`schemas with ${subject.name}`, () => {
     expect([error instanceof InvalidValueError, error.cause.issues.length]).toEqual([true, 1]);
   });
 
-  it("the first read gives what the schema's synchronous parser gives", async () => {
+  it("a read gives what the schema's synchronous parser gives", async () => {
     const upper = mini.pipe(
       mini.string(),
       mini.transform((text) => text.toUpperCase()),
     );
     await etcd.keyspace("first/").put("a", '{"a":"x","b":"y"}');
-    const read = async (schema) => JSON.stringify((await etcd.keyspace("first/", json(schema)).get("a")).value);
-    expect(await read(mini.record(upper, mini.string()))).toBe('{"A":"x","B":"y"}');
-    expect(await read(mini.object({ a: upper, b: mini.string() }))).toBe('{"a":"X","b":"y"}');
+    const read = async (schema) => (await etcd.keyspace("first/", json(schema)).get("a")).value;
+    expect(await read(mini.record(upper, mini.string()))).toEqual({ A: "x", B: "y" });
+    expect(await read(mini.object({ a: upper, b: mini.string() }))).toEqual({ a: "X", b: "y" });
   });
 
   const isHttps = (url) => new URL(url).protocol === "https:";
@@ -62,7 +62,8 @@ describe(`schemas with ${subject.name}`, () => {
     await keys.put("good", "https://a");
     await expect(keys.put("good", "bad")).rejects.toThrow("cannot be encoded: Invalid URL");
     await expect(keys.update("good", () => "bad")).rejects.toThrow("cannot be encoded: Invalid URL");
-    expect(() => keys.op.put("good", "bad")).toThrow("cannot be encoded: Invalid URL");
+    const commit = async () => etcd.commit({ then: [keys.op.put("good", "bad")] });
+    await expect(commit()).rejects.toThrow("cannot be encoded: Invalid URL");
     await etcd.keyspace(prefix).put("bad", '"bad"');
     await expect(keys.get("bad")).rejects.toBeInstanceOf(InvalidValueError);
     await using view = await keys.view();
@@ -76,7 +77,9 @@ describe(`schemas with ${subject.name}`, () => {
     ["Yup", yup.object({ name: yup.string(), visits: yup.number().min(1, "too low") })],
     ["zod", z.object({ name: z.string(), visits: z.number() }).refine(isCounted, "too low")],
     ["zod 3", z3.object({ name: z3.string(), visits: z3.number() }).refine(isCounted, "too low")],
-  ])("%s, whose types show no promise,", (name, schema) => {
+    ["Valibot", v.pipeAsync(v.object({ name: v.string(), visits: v.number() }), v.checkAsync(isCounted, "too low"))],
+    ["a function", async (user) => ((await isCounted(user)) ? user : Promise.reject(new Error("too low")))],
+  ])("%s with an asynchronous check", (name, schema) => {
     it("gives values and no promises", async () => {
       const keys = etcd.keyspace(`values/${name}/`, json(schema));
       const written = await keys.put("a", ada(41));
@@ -98,7 +101,7 @@ describe(`schemas with ${subject.name}`, () => {
         ...(await keys.page()).entries,
       ];
       for await (const listed of keys.list()) entries.push(listed);
-      entries.push(await keys.update("a", () => undefined));
+      entries.push(await keys.put("b", ada(42)));
       const values = [
         ...entries.map(({ value }) => value),
         view.get("a"),
@@ -109,10 +112,26 @@ describe(`schemas with ${subject.name}`, () => {
       await Promise.all([states.return(), changes.return()]);
     });
 
-    it("checks only reads", async () => {
+    it("stops every kind of write", async () => {
+      const keys = etcd.keyspace(`writes/${name}/`, json(schema));
+      const writes = [
+        () => keys.put("a", ada(0)),
+        () => keys.put("a", ada(0), { ttl: 60 }),
+        () => keys.update("a", () => ada(0)),
+        () => etcd.commit({ then: [keys.op.put("b", ada(1))], else: [keys.op.put("a", ada(0))] }),
+        () => etcd.commit({ then: [keys.op.put("a", ada(0), { ttl: 60 })] }),
+        () => etcd.client.kv.txn({ success: [op.txn({ success: [keys.op.put("a", ada(0))] })] }),
+      ];
+      for (const write of writes) await expect(write()).rejects.toThrow(/cannot be encoded: .*too low/);
+      // The run fails on an unhandled rejection.
+      keys.op.put("never committed", ada(0));
+      expect(await keys.count()).toBe(0);
+    });
+
+    it("checks reads", async () => {
       const invalid = [];
       const keys = etcd.keyspace(`reads/${name}/`, json(schema), { onInvalid: (error) => invalid.push(error) });
-      await expect((await keys.put("a", ada(0))).value).rejects.toThrow("too low");
+      await etcd.keyspace(`reads/${name}/`, json()).put("a", ada(0));
       await expect(keys.get("a")).rejects.toBeInstanceOf(InvalidValueError);
       await expect(keys.update("a", (user) => ({ ...user }))).rejects.toThrow("too low");
       await using view = await keys.view();
@@ -124,6 +143,7 @@ describe(`schemas with ${subject.name}`, () => {
   it.each([
     ["zod", z.string().refine(async (url) => isHttps(url))],
     ["zod/mini", mini.string().check(mini.refine(async (url) => isHttps(url)))],
+    ["zod 3", z3.string().refine(async (url) => isHttps(url))],
   ])(
     "%s: an asynchronous check that throws makes a read invalid, and does not end the process",
     async (name, schema) => {
@@ -132,6 +152,7 @@ describe(`schemas with ${subject.name}`, () => {
       await using view = await keys.view();
       await view.waitFor((await etcd.keyspace(prefix).put("bad", '"bad"')).revision);
       await expect(keys.get("bad")).rejects.toBeInstanceOf(InvalidValueError);
+      await expect(keys.put("other", "bad")).rejects.toThrow("Invalid URL");
       expect([view.size, invalid]).toEqual([0, [`${prefix}bad`]]);
     },
   );
@@ -157,24 +178,11 @@ describe(`schemas with ${subject.name}`, () => {
     await expect(keys.get("a", { signal: ending.signal })).rejects.toThrow("ended");
   });
 
-  it.each([
-    ["Valibot", v.pipeAsync(v.object({ name: v.string(), visits: v.number() }), v.checkAsync(isCounted, "too low"))],
-    ["a function", async (user) => ((await isCounted(user)) ? user : Promise.reject(new Error("too low")))],
-  ])("%s: values whose type is a promise stay promises, and are never stored", async (name, schema) => {
-    const keys = etcd.keyspace(`promises/${name}/`, json(schema));
-    await Promise.all([keys.put("good", ada(41)), keys.put("bad", ada(0))]);
-    await expect((await keys.get("bad")).value).rejects.toThrow("too low");
-    const misuses = [
-      (user) => ({ ...user }),
-      (user) => ada(user.visits ?? 1),
-      (user) => ada(user + 1),
-      (user) => ({ user }),
-    ];
-    for (const misuse of misuses) await expect(keys.update("good", misuse)).rejects.toThrow("must await it");
-    await expect(keys.put("good", (await keys.get("good")).value)).rejects.toThrow("await it first");
-    await keys.update("good", async (user) => ada((await user).visits + 1));
-    await keys.update("good", (user) => user.then(({ visits }) => ada(visits + 1)));
-    expect(await (await keys.update("good", (user) => user)).value).toEqual(ada(43));
-    expect(await (await keys.update("bad", () => ada(1))).value).toEqual(ada(1));
+  it("a write whose check hangs ends at its deadline, and is not done", async () => {
+    const keys = etcd.keyspace(
+      "hangs/",
+      json(() => new Promise(() => {})),
+    );
+    await expect(keys.put("b", 1, { timeoutMs: 10 })).rejects.toMatchObject({ code: 4, outcome: "notDone" });
   });
 });

@@ -116,7 +116,8 @@ describe(`connect with ${subject.name}`, () => {
     const counts = etcd.keyspace("counts/", json<number>());
     const entries = await Promise.all(Array.from({ length: 10 }, () => counts.update("a", (count = 0) => count + 1)));
     expect(entries.map(({ value }) => value).sort((a, b) => a - b)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
-    expect(await counts.update("a", () => undefined)).toEqual(entries.find(({ value }) => value === 10));
+    expect(await counts.update("a", () => undefined)).toBeUndefined();
+    expect(await counts.get("a")).toEqual(entries.find(({ value }) => value === 10));
   });
 
   it("shows the history of a key, across deletions and back to the last compaction", async () => {
@@ -153,7 +154,7 @@ describe(`connect with ${subject.name}`, () => {
     const [from, to] = [etcd.keyspace("from/"), etcd.keyspace("to/")];
     for (const key of ["a", "b"]) await from.put(key, "1");
     let revision = 0;
-    for await (const { header, kvs } of etcd.client.kv.answers("from/", { prefix: true, pageLimit: 1 })) {
+    for await (const { header, kvs } of etcd.client.kv.responses("from/", { prefix: true, pageLimit: 1 })) {
       revision ||= header.revision;
       for (const { key, value } of kvs) await to.put(toText(key).slice("from/".length), toText(value));
     }

@@ -14,6 +14,7 @@ import {
 import { AsyncQueue } from "./async-queue.js";
 import { bounded, type Wait } from "./bounds.js";
 import { decodeCopy } from "./decode-copy.js";
+import { explainDenial, type Identity } from "./denial.js";
 import { abortReason, Code, closedError, deadlineError } from "./errors.js";
 import { hedge } from "./hedge.js";
 import { MemberHealth } from "./member-health.js";
@@ -54,14 +55,12 @@ export interface CallOptions {
 
 /** A response whose header is there: every etcd server sends one. */
 export type WithHeader<T> = Omit<T, "header"> & { readonly header: ResponseHeader };
-/** @deprecated Use `WithHeader`. */
-export type Answer<T> = WithHeader<T>;
 
 /** How a method may be repeated, and for how long it is tried. */
 export interface CallRules {
   /** Doing it twice does no harm: it is retried, and also sent to another member when one does not respond. */
   readonly repeatable: boolean;
-  /** @internal A write that members deduplicate: where they confirm that, it gets a key and is retried. */
+  /** A write that members deduplicate: where they confirm that, it gets a key and is retried. */
   readonly takesKey?: boolean;
   /** This server and no other. */
   readonly endpoint?: string | undefined;
@@ -87,8 +86,8 @@ export interface CallerOptions {
   readonly clock: ClientClock;
   readonly timeoutMs: number | undefined;
   readonly attemptsMax: number;
-  /** @internal See `EtcdClientOptions.retryWrites`. */
-  readonly retryWrites?: boolean;
+  /** See `EtcdClientOptions.retryWrites`. */
+  readonly retryWrites: boolean;
   /** Fetches a token; undefined: calls carry none, or always `token`. */
   readonly authenticate: ((caller: Caller) => Promise<string | undefined>) | undefined;
   readonly token: string | undefined;
@@ -118,12 +117,12 @@ export class Caller {
   readonly transport: Transport;
   readonly clock: ClientClock;
   readonly health: MemberHealth;
-  /** @internal */
   readonly stalls: StallCheck;
-  /** @internal */
   readonly probes: Probes;
-  /** @internal See `EtcdClient.responseCount`. */
+  /** See `EtcdClient.responseCount`. */
   responseCount = 0;
+  /** See `EtcdClient.explainDenials`. */
+  identity: Identity | undefined;
   readonly #options: CallerOptions;
   readonly #closing: AbortController = new AbortController();
   /**
@@ -144,7 +143,7 @@ export class Caller {
     this.clock = options.clock;
     this.health = new MemberHealth(this.transport, this.clock, (connection) => this.probes.isCurrent(connection));
     this.stalls = new StallCheck(this.health, this.clock);
-    this.#positions = options.retryWrites === true ? new RetryPositions(this.clock) : undefined;
+    this.#positions = options.retryWrites ? new RetryPositions(this.clock) : undefined;
     this.#tokens = new Tokens({
       token,
       authenticate: authenticate === undefined ? undefined : () => this.#logIn(authenticate),
@@ -157,7 +156,6 @@ export class Caller {
     return this.#options.timeoutMs;
   }
 
-  /** @internal */
   get retriesWrites(): boolean {
     return this.#positions !== undefined;
   }
@@ -186,11 +184,19 @@ export class Caller {
     rules: CallRules,
     options: CallOptions = {},
   ): Promise<WithHeader<Response>> {
-    if (!isTraced() || options.isBackground === true) return this.#unary(method, request, rules, options);
-    const { signal, timeoutMs, onTrailers = () => {} } = options;
-    return traced(method.path, options.metadata, (metadata, onConnection) =>
-      this.#unary(method, request, rules, { signal, timeoutMs, onTrailers, metadata }, onConnection),
-    );
+    const { signal, timeoutMs, metadata, onTrailers } = options;
+    const response =
+      !isTraced() || options.isBackground === true
+        ? this.#unary(method, request, rules, options)
+        : traced(method.path, metadata, (withHeaders, onConnection) =>
+            this.#unary(method, request, rules, { signal, timeoutMs, onTrailers, metadata: withHeaders }, onConnection),
+          );
+    const { identity } = this;
+    if (identity === undefined) return response;
+    // This comes after the tracing, which must not publish keys.
+    return response.catch((error: unknown) => {
+      throw explainDenial(error, identity, { path: method.path, request: request as object, metadata });
+    });
   }
 
   async #unary<Request, RequestInit, Response extends { readonly header: ResponseHeader | undefined }, ResponseInit>(
@@ -411,12 +417,11 @@ export class Caller {
   }
 
   /** Replaces a token that was refused. Concurrent callers share one request. */
-  authenticate(timeoutMs?: number): Promise<void> {
-    if (timeoutMs === undefined) return this.#tokens.renew();
-    return bounded(this.clock, { timeoutMs }, (bounds) => bounds.race(this.#tokens.renew()));
+  authenticate(): Promise<void> {
+    return this.#tokens.renew();
   }
 
-  /** @internal See `EtcdClient.forgetToken`. */
+  /** See `EtcdClient.forgetToken`. */
   forgetToken(): void {
     this.#tokens.forget();
   }

@@ -14,7 +14,8 @@ import { isEtcdError, kv } from "@etcd-ts/api";
 import { AuthClient } from "./auth.js";
 import { Caller, type CallOptions, type Credentials } from "./caller.js";
 import { ClusterClient } from "./cluster.js";
-import { ignored } from "./ignored-options.js";
+import { type Identity, identityOf } from "./denial.js";
+import { foreign } from "./foreign-options.js";
 import { type Bytes, toBytes } from "./keys.js";
 import { KvClient } from "./kv.js";
 import { LeaseClient } from "./lease.js";
@@ -137,14 +138,14 @@ const clientRules: Readonly<Record<keyof EtcdClientOptions | keyof TransportClie
 
 /** Options of clients such as ioredis, npm etcd3 and NATS. */
 const otherClientRules: Rules = {
-  ...ignored("keyPrefix prefix", 'use "namespace"', ["namespace"]),
-  ...ignored("auth password pass token", 'use "credentials: { username, password }" or "credentials: { token }"', [
+  ...foreign("keyPrefix prefix", 'use "namespace"', ["namespace"]),
+  ...foreign("auth password pass token", 'use "credentials: { username, password }" or "credentials: { token }"', [
     "credentials",
   ]),
-  ...ignored("ssl secure ca cert caFile certFile rootCertificate", 'use "tls: { ca, cert, key }"', ["tls"]),
-  ...ignored("commandTimeout requestTimeout defaultCallOptions", 'use "timeoutMs"', ["timeoutMs"]),
-  ...ignored("connectTimeout connectionTimeout", 'use "dialTimeoutMs"', ["dialTimeoutMs"]),
-  ...ignored("waitOnFirstConnect", 'use "waitForReady: true"'),
+  ...foreign("ssl secure ca cert caFile certFile rootCertificate", 'use "tls: { ca, cert, key }"', ["tls"]),
+  ...foreign("commandTimeout requestTimeout defaultCallOptions", 'use "timeoutMs"', ["timeoutMs"]),
+  ...foreign("connectTimeout connectionTimeout", 'use "dialTimeoutMs"', ["dialTimeoutMs"]),
+  ...foreign("waitOnFirstConnect", 'use "waitForReady: true"'),
 };
 
 /** A client of a cluster, with all services of etcd. `connect` offers a simpler API for most of them. */
@@ -156,12 +157,13 @@ export class EtcdClient {
   readonly auth: AuthClient;
   readonly quota: QuotaClient;
   /**
-   * Ends the views, announcements, campaigns and waits for locks that begin while it is set. A test server sets one for each test.
+   * Ends the views, announcements, workers, campaigns and waits for locks that begin while it is set. A test server sets one for each test.
    *
    * @internal
    */
   scope: AbortSignal | undefined;
   readonly #caller: Caller;
+  readonly #identity: Identity;
   readonly #watches: WatchClient;
   readonly #status: StatusEvents = new StatusEvents();
 
@@ -184,6 +186,7 @@ export class EtcdClient {
       token: credentials !== undefined && "token" in credentials ? credentials.token : undefined,
       authenticate: credentials === undefined || "token" in credentials ? undefined : authenticator(credentials),
     });
+    this.#identity = identityOf(options, prefix);
     this.kv = new KvClient(this.#caller);
     this.lease = new LeaseClient(this.#caller, dialTimeoutMs);
     this.cluster = new ClusterClient(this.#caller);
@@ -209,6 +212,11 @@ export class EtcdClient {
    */
   forgetToken(): void {
     this.#caller.forgetToken();
+  }
+
+  /** @internal From now on, `permission denied` names the user and the keys. Programs that pass etcd's texts on do without. */
+  explainDenials(): void {
+    this.#caller.identity = this.#identity;
   }
 
   /** @internal The default timeout of a call; undefined if there is no limit. */

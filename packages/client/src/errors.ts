@@ -1,7 +1,6 @@
 /** What the client throws: `EtcdError` for every failed call, with etcd's code and text. */
 
 import { brand, EtcdError, errorSpecs, quotaOfMessage, reasonOfMessage } from "@etcd-ts/api";
-import { markAsCanceled } from "./deprecated.js";
 import type { CancelSignal } from "./transport.js";
 
 /** gRPC status codes that the client itself makes or looks for. Source: grpc/grpc doc/statuscodes.md. */
@@ -61,7 +60,7 @@ export function closedError(): EtcdError {
 
 /** Returns the error for a wait that a signal has ended. As with `fetch`, it is the signal's own reason. */
 export function abortReason({ reason }: CancelSignal): unknown {
-  return markAsCanceled(reason) ?? canceledError();
+  return reason ?? canceledError();
 }
 
 /** The deadline has passed. `why` says what was in the way, if that is known, and `cause` is a connection's error. */

@@ -57,12 +57,7 @@ export class KeepAlive implements AsyncIterableIterator<LeaseKeepAliveResponse> 
   readonly #checkDeadline: () => boolean;
   #stopped = false;
 
-  constructor(
-    leaseId: bigint,
-    onStop: () => void,
-    observer: KeepAliveObserver = {},
-    checkDeadline = (): boolean => true,
-  ) {
+  constructor(leaseId: bigint, onStop: () => void, observer: KeepAliveObserver, checkDeadline: () => boolean) {
     this.leaseId = leaseId;
     this.observer = observer;
     this.#onStop = onStop;
@@ -182,7 +177,7 @@ export class KeepAliveStream {
     this.#granted.delete(id);
   }
 
-  start(id: bigint, { ttl, signal }: KeepAliveOptions, observer?: KeepAliveObserver): KeepAlive {
+  start(id: bigint, { ttl, signal }: KeepAliveOptions, observer: KeepAliveObserver = {}): KeepAlive {
     const onAbort = (): void => user.stop();
     const onStop = (): void => {
       signal?.removeEventListener("abort", onAbort);
@@ -200,7 +195,7 @@ export class KeepAliveStream {
     signal?.addEventListener("abort", onAbort);
     const renewal = this.#renewals.get(id) ?? this.#begin(id, ttl);
     renewal.users.add(user);
-    if (this.#streams.isOpen) observer?.onOpen?.();
+    if (this.#streams.isOpen) observer.onOpen?.();
     this.#tick();
     return user;
   }
@@ -268,10 +263,7 @@ export class KeepAliveStream {
     const renewal = this.#renewals.get(id);
     if (renewal === undefined) return false;
     if (renewal.deadline > this.#caller.clock.now()) return renewal.isDeadlineKnown;
-    const cause = new Error(`the lease was not renewed in time${this.#why}`);
-    // No server has said that the lease is gone, but programs recognise any lost lease by this code and reason.
-    const error = new EtcdError({ ...errorSpecs.leaseNotFound, message: cause.message, outcome: "notDone" }, cause);
-    this.#lose(renewal, Object.assign(error, { reason: "leaseNotFound" }));
+    this.#lose(renewal, lostLeaseError(`the lease was not renewed in time${this.#why}`));
     return false;
   }
 
@@ -331,6 +323,12 @@ export class KeepAliveStream {
   #lose(renewal: Renewal, error: EtcdError): void {
     for (const user of [...renewal.users]) user.fail(error);
   }
+}
+
+/** No server has said that the lease is gone, but programs recognise any lost lease by this code and reason. */
+export function lostLeaseError(message: string): EtcdError {
+  const error = new EtcdError({ ...errorSpecs.leaseNotFound, message, outcome: "notDone" }, new Error(message));
+  return Object.assign(error, { reason: "leaseNotFound" });
 }
 
 function overdueMsOf(ttlMs: number): number {

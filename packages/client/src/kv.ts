@@ -10,14 +10,20 @@ import type {
   TxnResponse,
 } from "@etcd-ts/api/etcdserverpb";
 import type { KeyValue } from "@etcd-ts/api/mvccpb";
-import type { Caller, CallOptions, WithHeader } from "./caller.js";
+import type { Caller, CallOptions, CallRules, WithHeader } from "./caller.js";
+import { fenceError, type WriteOptions } from "./fence.js";
 import { type Bytes, toText, wireRange } from "./keys.js";
+import { LeaseWrites } from "./lease-writes.js";
 import { type Loop, leavable } from "./leavable.js";
 import {
+  type Compare,
+  checksOf,
   type DeleteOptions,
   deleteRequest,
   deleteRules,
+  fenceRules,
   type GetOptions,
+  type Op,
   onlyReads,
   type PutOptions,
   putRequest,
@@ -27,14 +33,15 @@ import {
   type Txn,
   txnRequest,
 } from "./ops.js";
-import { callRules, check, checkOptions, is } from "./options.js";
-import { wholeCall } from "./whole-call.js";
+import { callRules, check, checkOptions, is, type Rules } from "./options.js";
+import { afterChecks, wholeCall } from "./whole-call.js";
 
 const repeatable = { repeatable: true };
 /** Whether it happened may be unknown when it fails: it is never sent twice. */
 const once = { repeatable: false };
 /** A write is treated like `once`, except where the cluster deduplicates it. */
 const write = { repeatable: false, takesKey: true };
+const txnCallRules: Rules = { ...requestRules, ...fenceRules };
 
 /** Says which pairs are read, how, and how old they may be. */
 export interface ReadOptions extends GetOptions {
@@ -53,7 +60,7 @@ export interface PageOptions extends Omit<ReadOptions, "sort" | "countOnly"> {
 }
 
 /** How a transaction is sent. */
-export interface TxnOptions extends CallOptions {
+export interface TxnOptions extends WriteOptions {
   /**
    * Applying the transaction again, even much later, does no harm. It is then retried and sent to another member like a read.
    * Default: true only when all its operations read.
@@ -66,6 +73,8 @@ export const pageLimit = 1000;
 
 /** The service KV: reads, writes, transactions, compaction. Source: etcd rpc.proto, service KV. */
 export class KvClient {
+  /** @internal */
+  readonly leaseWrites: LeaseWrites = new LeaseWrites();
   readonly #caller: Caller;
 
   constructor(caller: Caller) {
@@ -123,14 +132,6 @@ export class KvClient {
     for await (const { kvs } of this.responses(key, options)) if (kvs.length > 0) yield kvs;
   }
 
-  /** @deprecated Use `responses`. */
-  answers(
-    key: Bytes,
-    options: PageOptions & CallOptions = {},
-  ): AsyncGenerator<WithHeader<RangeResponse>, void, undefined> {
-    return this.responses(key, options);
-  }
-
   /** The responses behind `pages`. There is at least one, so an empty range has a revision too. */
   async *responses(
     key: Bytes,
@@ -157,22 +158,49 @@ export class KvClient {
   }
 
   /** Writes a value, at most once: see `EtcdError.outcome` when it fails. */
-  async put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<WithHeader<PutResponse>> {
+  async put(key: Bytes, value: Bytes, options: PutOptions & WriteOptions = {}): Promise<WithHeader<PutResponse>> {
     const call = checkOptions("put", options, putRules);
-    return this.#caller.unary(kv.put, putRequest(key, value, call), write, call);
+    const request = putRequest(key, value, call);
+    const response = await (call.fence
+      ? this.#fenced<PutResponse>({ kind: "requestPut", value: request }, write, call.fence, call)
+      : this.#caller.unary(kv.put, request, write, call));
+    this.leaseWrites.put(request, response.header);
+    return response;
   }
 
   /** Deletes one key, or with a range option many. */
-  async delete(key: Bytes, options: DeleteOptions & CallOptions = {}): Promise<WithHeader<DeleteRangeResponse>> {
+  async delete(key: Bytes, options: DeleteOptions & WriteOptions = {}): Promise<WithHeader<DeleteRangeResponse>> {
     const call = checkOptions("delete", options, deleteRules);
-    return this.#caller.unary(kv.deleteRange, deleteRequest(key, call), write, call);
+    const request = deleteRequest(key, call);
+    if (call.fence) return this.#fenced({ kind: "requestDeleteRange", value: request }, write, call.fence, call);
+    return this.#caller.unary(kv.deleteRange, request, write, call);
   }
 
   /** Compares, then does one of two lists of operations, at one revision. */
   async txn(txn: Txn, options: TxnOptions = {}): Promise<WithHeader<TxnResponse>> {
-    const call = checkOptions("txn", options, requestRules);
+    let call = checkOptions("txn", options, txnCallRules);
     const request = txnRequest(txn);
-    return this.#caller.unary(kv.txn, request, (call.idempotent ?? onlyReads(request)) ? repeatable : write, call);
+    const checks = checksOf(request);
+    if (checks.length > 0) call = await afterChecks(this.#caller, checks, call);
+    const rules = (call.idempotent ?? onlyReads(request)) ? repeatable : write;
+    const response = await (call.fence
+      ? this.#fenced<TxnResponse>({ kind: "requestTxn", value: request }, rules, call.fence, call)
+      : this.#caller.unary(kv.txn, request, rules, call));
+    this.leaseWrites.txn(request, response, response.header);
+    return response;
+  }
+
+  /** Does the operation only if the fence holds, and otherwise rejects. */
+  async #fenced<Response>(
+    request: Op["request"],
+    rules: CallRules,
+    fence: Compare,
+    call: CallOptions,
+  ): Promise<WithHeader<Response>> {
+    const txn = { compare: [fence], success: [{ request }] };
+    const { header, succeeded, responses } = await this.#caller.unary(kv.txn, txn, rules, call);
+    if (!succeeded) throw fenceError(fence, this, header);
+    return { ...(responses[0]?.response?.value as Response), header };
   }
 
   /** Forgets all revisions below `revision`. With `physical`, it resolves when their space is free again. */

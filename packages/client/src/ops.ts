@@ -19,13 +19,13 @@ import {
   RangeRequest_SortTarget,
 } from "@etcd-ts/api/etcdserverpb";
 import {
-  ignored,
+  foreign,
   otherConditionRules,
   otherDirectionNames,
   otherSortNames,
   otherTtlRules,
-  warnOfEntriesAsConditions,
-} from "./ignored-options.js";
+  refuseEntriesAsConditions,
+} from "./foreign-options.js";
 import { type Bytes, type RangeOptions, toBytes, wireRange } from "./keys.js";
 import {
   type Advice,
@@ -39,7 +39,6 @@ import {
   oneOf,
   type Rule,
   type Rules,
-  whenSet,
 } from "./options.js";
 
 /** What pairs are sorted by. */
@@ -84,6 +83,8 @@ export interface DeleteOptions extends RangeOptions {
 
 /** One operation of a transaction. */
 export type Op = RequestOpInit;
+/** A put of a keyspace. `checking` rejects if the keyspace's asynchronous check refuses the value. */
+export type CheckedOp = Op & { readonly checking?: Promise<unknown> };
 /** A put for which `Etcd.commit` grants a lease of `ttl` seconds. */
 export type ExpiringOp = Op & { readonly ttl?: number };
 /** One condition of a transaction. */
@@ -138,9 +139,19 @@ export const requestRules: Rules = {
   onInterrupted: is.function,
 };
 
+/** The options that fence a write. */
+export const fenceRules: Rules = {
+  fence: {
+    expected: "the fence of a lock or a term",
+    // `false` is what `isFenced && lock.fence` gives.
+    accepts: (value) => value === false || (is.object.accepts(value) && "targetUnion" in (value as object)),
+  },
+  ...foreign("lock term mutex", "pass it as the options, or as { ...lock, ttl }", ["fence"]),
+};
+
 const getRules: Rules = {
   ...requestRules,
-  ...ignored(
+  ...foreign(
     `${otherDirectionNames} ${otherSortNames} reverse`,
     'use "sort", such as { by: "KEY", order: "DESCEND" }',
     ["sort"],
@@ -156,7 +167,9 @@ export const deleteRules: Rules = {
   ...requestRules,
   ...otherConditionRules({ absent: conditionAdvice, exists: conditionAdvice, unchanged: conditionAdvice }),
   ifRevision: conditionAdvice,
-  fence: exceptFor([isLock], whenSet('use a transaction with the fence in "compare"')),
+  ...fenceRules,
+  ...foreign("recursive recurse", 'use "prefix: true", or deleteAll of a keyspace', ["prefix"]),
+  ...foreign("keyPrefix", 'use a keyspace, or the client\'s "namespace"'),
   revision: exceptFor([isLock], noRevision),
 };
 const expiryAdvice = 'grant a lease and pass it as "lease", or use a keyspace';
@@ -187,6 +200,7 @@ const txnRules: Rules = {
   if: 'use "compare"',
   then: 'use "success"',
   else: 'use "failure"',
+  fence: "pass the lock as the options of the call",
 };
 
 export function rangeRequest(key: Bytes, given: GetOptions = {}): RangeRequestInit {
@@ -229,12 +243,19 @@ export function deleteRequest(key: Bytes, given: DeleteOptions = {}): DeleteRang
 
 export function txnRequest(txn: Txn): TxnRequestInit {
   const { compare, success, failure } = checkOptions("a transaction", txn, txnRules);
-  warnOfEntriesAsConditions(compare ?? []);
+  refuseEntriesAsConditions(compare ?? []);
   const expires = ({ ttl }: ExpiringOp): boolean => ttl !== undefined;
   if (success?.some(expires) || failure?.some(expires)) {
     throw new TypeError("a put with a ttl must stand directly in a branch of commit");
   }
   return { compare, success, failure };
+}
+
+/** The asynchronous checks of the transaction's values, at any depth. */
+export function checksOf({ success = [], failure = [] }: Txn): Promise<unknown>[] {
+  return [...success, ...failure].flatMap(({ request, checking }: CheckedOp) =>
+    request?.kind === "requestTxn" ? checksOf(request.value) : (checking ?? []),
+  );
 }
 
 /** Whether a transaction has operations, and all of them read. */

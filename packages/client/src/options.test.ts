@@ -47,10 +47,10 @@ describe("a mistake in the arguments", () => {
     ["made by compare, not one that contains undefined", () => etcd.commit({ if: [undefined] })],
     ["made by op, not one that contains an instance of Promise", () => etcd.commit({ then: [Promise.resolve()] })],
     ['use "ifRevision"', () => keys.put("k", "v", { revision: 0 })],
-    ["if: [lock.fence]", () => keys.put("k", "v", { revision: 3, fence: keys.compare.exists("l") })],
+    ["the fence of a lock", () => keys.put("k", "v", { fence: 3 })],
     ["op.put(key, value, { ttl })", () => etcd.commit({ then: [keys.op.put("k", "v")], ttl: 5 })],
     ["use a transaction", () => etcd.client.kv.delete("k", { revision: 3 })],
-    ["use a transaction", () => etcd.client.kv.put("k", "v", { fence: keys.compare.exists("l") })],
+    ["pass the lock to commit", () => keys.op.put("k", "v", { fence: keys.compare.exists("l") })],
     ['"ttl", in seconds', () => keys.put("k", "v", { ttlMs: 5000 })],
     ['"ttl", in seconds', () => keys.update("k", () => "v", { ttlSeconds: 5 })],
     ['"ttl", in seconds', () => keys.op.put("k", "v", { ttlMs: 5000 })],
@@ -81,7 +81,7 @@ describe("a mistake in the arguments", () => {
     ["must be an integer", () => js.compare.modRevision("k", "=", "new")],
     ["a Standard Schema or a function", () => js.json({ parse() {} })],
     ['"n/a" cannot be encoded: not positive', () => etcd.keyspace("n/", positive).put("a", -1)],
-    ['"n/a" cannot be encoded: not positive', () => etcd.keyspace("n/", positive).op.put("a", Number.NaN)],
+    ['"n/a" cannot be encoded: not positive', () => etcd.keyspace("n/", positive).op.put("a", 0)],
   ])("is a TypeError before anything is sent: %s", async (message, call) => {
     const error = (await (async () => call())().catch((thrown) => thrown)) as Error;
     expect(error).toBeInstanceOf(TypeError);
@@ -89,7 +89,7 @@ describe("a mistake in the arguments", () => {
   });
 });
 
-describe("a call that release b0a6836 took", () => {
+describe("a call in loose JavaScript", () => {
   /** The requests that a call sends, as hexadecimal. */
   async function requestsOf(call) {
     const sent: string[] = [];
@@ -126,11 +126,6 @@ describe("a call that release b0a6836 took", () => {
     [({ keys }) => keys.get("a", { requestId: 1, port: 80, url: "", name: "" }), ({ keys }) => keys.get("a")],
     [({ keys }) => keys.put("a", "v", false), ({ keys }) => keys.put("a", "v")],
     [({ keys }) => keys.put("a", "v", { lease: 5n, ttlMs: 9 }), ({ keys }) => keys.put("a", "v", { lease: 5n })],
-    [({ etcd }) => etcd.keyspace("k/", json(), { ttl: 5 }).get("a"), ({ keys }) => keys.get("a")],
-    [
-      ({ etcd }) => etcd.keyspace("k/", json(), { lease: 5n }).put("a", 1, { lease: 5n }),
-      ({ keys }) => keys.put("a", "1", { lease: 5n }),
-    ],
     [({ kv }) => kv.get("a", 0), ({ kv }) => kv.get("a")],
     [({ etcd }) => etcd.keyspace("k/", json(null as never)).put("a", 1), ({ keys }) => keys.put("a", "1")],
     [
@@ -150,25 +145,14 @@ describe("a call that release b0a6836 took", () => {
     [({ kv }) => kv.txn(when("==", undefined)), ({ kv }) => kv.txn(when("=", 0))],
     [({ lease }) => lease.grant("5"), ({ lease }) => lease.grant(5)],
     [({ keys }) => keys.count({ startKey: false, endKey: false }), ({ keys }) => keys.count()],
-    [({ keys }) => keys.list({ keysOnly: "names" }).next(), ({ keys }) => keys.list().next()],
     [({ lease }) => lease.revoke("5", { signal: null }), ({ lease }) => lease.revoke(5n)],
-    [
-      ({ etcd }) =>
-        etcd
-          .keyspace(
-            "k/",
-            json(() => Promise.reject(new Error("later"))),
-          )
-          .put("a", 1),
-      ({ keys }) => keys.put("a", "1"),
-    ],
-  ])("still sends the same request: %s", async (loose, strict) => {
+  ])("sends the same request: %s", async (loose, strict) => {
     const expected = await requestsOf(strict);
     expect(expected).toHaveLength(1);
     expect(await requestsOf(loose)).toEqual(expected);
   });
 
-  it("still makes a client from a program's own settings", () => {
+  it("makes a client from a program's own settings", () => {
     const settings = { region: "eu", tls: null, credentials: { username: undefined, password: undefined } };
     expect(connect("127.0.0.1:1", settings).status).toBe("idle");
   });

@@ -14,14 +14,10 @@ export interface Rule {
   accepts(value: unknown): boolean;
   /** For an array: tells which item the error should describe. */
   acceptsItem?(item: unknown): boolean;
-  /** A value of another type, or a similar name, is taken for the program's own property, and ignored. */
-  readonly isLenient?: boolean;
-  /** A similar name is ignored, because releases without the option ignored it. */
-  readonly isNew?: boolean;
 }
 
 /** Says what to do instead of giving an option that the method lacks, or returns undefined if ignoring it does no harm. */
-export type Advice = (value: unknown, options: Readonly<Record<string, unknown>>, method: string) => string | undefined;
+export type Advice = (value: unknown, options: Readonly<Record<string, unknown>>) => string | undefined;
 
 /** Refuses an option unless its value, such as `false` or 0, asks for nothing. */
 export function whenSet(advice: string): Advice {
@@ -38,11 +34,11 @@ export const lockRevision: unique symbol = Symbol.for("etcd-ts.lockRevision");
 
 /**
  * The options that a lock stands for. Its `revision` says when it joined its queue, so a read at that revision would miss the
- * writes of the holders before it. The signal of a mutex is inherited, and a copy would lose it.
+ * writes of the holders before it. The signal and the fence of a mutex are inherited, and a copy would lose them.
  */
 function optionsOfLock(lock: Readonly<Record<string | symbol, unknown>>): object {
-  const { signal, revision, [lockRevision]: own = revision } = lock;
-  return { ...lock, signal, revision: revision === own ? undefined : revision, [lockRevision]: null };
+  const { signal, fence, revision, [lockRevision]: own = revision } = lock;
+  return { ...lock, signal, fence, revision: revision === own ? undefined : revision, [lockRevision]: null };
 }
 
 /** Whether the options are an entry. A program passes one for its `lease`, as the types allow. */
@@ -52,9 +48,9 @@ export function isEntry(options: object): boolean {
 
 /** Applies a refusal except to these kinds of objects, whose other properties ask for nothing. */
 export function exceptFor(kinds: readonly ((options: object) => boolean)[], advice: Advice | string): Advice {
-  return (value, options, method) => {
+  return (value, options) => {
     if (kinds.some((isKind) => isKind(options))) return undefined;
-    return typeof advice === "string" ? advice : advice(value, options, method);
+    return typeof advice === "string" ? advice : advice(value, options);
   };
 }
 
@@ -169,19 +165,16 @@ export function oneOf(...names: readonly string[]): Rule {
   };
 }
 
-const waitRules: Rules = { signal: is.signal, timeoutMs: is.number };
-export const callRules: Rules = { ...waitRules, metadata: is.array };
-/**
- * These rules apply to the methods that accepted any `metadata` in release 1.0.0, where it may be a property of the
- * program's own.
- */
-export const lenientCallRules: Rules = {
-  ...waitRules,
-  metadata: { ...is.array, accepts: (value) => Array.isArray(value) && value.every(isHeader), isLenient: true },
+export const callRules: Rules = {
+  signal: is.signal,
+  timeoutMs: is.number,
+  metadata: { ...is.array, expected: "an array of [name, value] pairs", accepts: areHeaders },
 };
 
-function isHeader(entry: unknown): boolean {
-  return Array.isArray(entry) && typeof entry[0] === "string" && is.bytes.accepts(entry[1]);
+function areHeaders(value: unknown): boolean {
+  const isHeader = (entry: unknown): boolean =>
+    Array.isArray(entry) && typeof entry[0] === "string" && is.bytes.accepts(entry[1]);
+  return Array.isArray(value) && value.every(isHeader);
 }
 
 /** These objects keep their contents elsewhere than in properties, so as options they would look empty. */
@@ -212,7 +205,7 @@ export function checkOptions<T>(method: string, options: T, rules: Rules): T {
   if (!isObject(options) || containerTag.test(Object.prototype.toString.call(options)) || is.signal.accepts(options)) {
     throw new TypeError(`the options of ${method} must be an object, not ${describe(options)}`);
   }
-  const takesLock = (isLock(options) || lockRevision in options) && Object.hasOwn(rules, "signal");
+  const takesLock = (isLock(options) || lockRevision in options) && ("signal" in rules || "fence" in rules);
   return checkValues(method, takesLock ? optionsOfLock(options as Record<string, unknown>) : options, rules) as T;
 }
 
@@ -220,29 +213,38 @@ function checkValues(method: string, options: object, rules: Rules): object {
   let checked = options;
   for (const name of Object.keys(options)) {
     const value = (options as Record<string, unknown>)[name];
-    if (value === undefined) continue;
     const rule = Object.hasOwn(rules, name) ? rules[name] : undefined;
+    if (value === undefined) {
+      // `entry?.revision` of an absent key gives this, and the write would then have no condition.
+      if (name === "ifRevision" && rule !== undefined) refuseUndefinedCondition(method, rule);
+      continue;
+    }
     if (typeof rule !== "object") {
       if (value !== null) refuseMistake(method, name, options as Record<string, unknown>, rules);
     } else if (!rule.accepts(value)) {
-      const isAbsent = (value === null || rule.isLenient === true) && !rule.accepts(rule.convert?.(value));
+      const isAbsent = value === null && !rule.accepts(rule.convert?.(value));
       checked = { ...checked, [name]: isAbsent ? undefined : check(`the option ${name} of ${method}`, value, rule) };
     }
   }
   return checked;
 }
 
-function refuseMistake(method: string, name: string, options: Readonly<Record<string, unknown>>, rules: Rules): void {
-  const known = Object.entries(rules).flatMap(([each, rule]) =>
-    typeof rule === "object" && rule.isLenient !== true && rule.isNew !== true ? each : [],
+function refuseUndefinedCondition(method: string, rule: Rules[string]): never {
+  if (typeof rule === "string") throw new TypeError(`${method} has no option "ifRevision"; ${rule}`);
+  throw new TypeError(
+    `the option ifRevision of ${method} is undefined; write "entry?.revision ?? 0", where 0 means that the key does not exist, or leave the option out`,
   );
+}
+
+function refuseMistake(method: string, name: string, options: Readonly<Record<string, unknown>>, rules: Rules): void {
+  const known = Object.keys(rules).filter((each) => typeof rules[each] === "object");
   // If the option itself is also present, a similar name is the program's own property.
   const meant = misspeltName(
     name,
     known.filter((each) => !(each in options)),
   );
   const rule = Object.hasOwn(rules, name) ? rules[name] : meant && `did you mean "${meant}"?`;
-  const advice = typeof rule === "function" ? rule(options[name], options, method) : rule;
+  const advice = typeof rule === "function" ? rule(options[name], options) : rule;
   if (advice !== undefined) throw new TypeError(`${method} has no option ${JSON.stringify(name)}; ${advice}`);
 }
 

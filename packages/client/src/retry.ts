@@ -104,8 +104,6 @@ export function isHalt(error: EtcdError, endpointCount: number): boolean {
  */
 export function isTransient(error: unknown): error is EtcdError {
   if (!(error instanceof EtcdError) || error instanceof UnreachableError) return false;
-  // The reason of an aborted signal also satisfies `isEtcdError`, but keeps its own name.
-  if (error instanceof DOMException) return false;
   const { reason, message } = error;
   if (reason !== undefined && refusedHere.has(reason)) return true;
   if (isOverload(error) || message === "context deadline exceeded") return true;

@@ -101,21 +101,12 @@ export class SocketTransport implements Transport {
     return this.#servers.map(({ endpoint }) => endpoint.text);
   }
 
-  /** @deprecated Use `mayStillConnect`. */
-  get mayStillAnswer(): boolean {
-    return this.mayStillConnect;
-  }
-
   /** An endpoint is being connected to, and has not failed before. */
   get mayStillConnect(): boolean {
     return this.#servers.some(({ why }) => why === "");
   }
 
-  /**
-   * How to reach a member that refuses gRPC, as a quarantined one does, once all endpoints have failed.
-   *
-   * @internal
-   */
+  /** How to reach a member that refuses gRPC, as a quarantined one does, once all endpoints have failed. */
   get refusingMember(): { readonly target: Endpoint["target"]; readonly tls: (() => DialTls) | undefined } | undefined {
     const server = this.mayStillConnect ? undefined : this.#servers.find(({ why }) => isRefusalText(why));
     return server && { target: server.endpoint.target, tls: server.isSecure ? this.#tls : undefined };
@@ -150,7 +141,6 @@ export class SocketTransport implements Transport {
     return server.connection();
   }
 
-  /** @internal */
   redial(connection: Connection): boolean {
     return this.#servers.find((server) => server.ready() === connection)?.redial() ?? true;
   }

@@ -57,7 +57,7 @@ export interface ConnectionCall {
 
 /** One server. */
 export interface Connection {
-  /** @internal See `TracedCall.server`. */
+  /** See `TracedCall.server`. */
   readonly server?: { readonly address: string; readonly port?: number } | undefined;
   /** Starts a call. Without a connection the call ends with UNAVAILABLE, possibly before this returns. */
   open(path: string, options: ConnectionCallOptions, receiver: CallReceiver): ConnectionCall;
@@ -77,9 +77,7 @@ export interface Transport {
   connectTo(endpoint: string): Connection;
   /**
    * Replaces a connection with a new one to the same endpoint; its open calls go on. Returns whether later calls use
-   * another connection, which is not so when the endpoint was redialled too often.
-   *
-   * @internal
+   * another connection, which is not so when the endpoint was redialled too often. A transport that does not dial has none.
    */
   redial?(connection: Connection): boolean;
   /** Closes all connections; their calls end with UNAVAILABLE. */
@@ -96,6 +94,8 @@ export interface Timer {
 export interface ClientClock {
   /** Returns monotonic milliseconds. */
   now(): number;
+  /** Returns the milliseconds since 1970, by which a queue orders its jobs. The default is the system's time. */
+  wallTime?(): number;
   /** Calls back once after `delayMs` milliseconds. */
   setTimer(delayMs: number, callback: () => void): Timer;
   /** Uniform in [0, 1): spreads what many clients would do at once. */

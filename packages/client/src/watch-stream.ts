@@ -91,7 +91,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
     return this.#watchers.size === 0;
   }
 
-  /** @internal Servers that assign their own ids ignore progress requests, and Go's grpc-proxy logs an error for each. */
+  /** Servers that assign their own ids ignore progress requests, and Go's grpc-proxy logs an error for each. */
   get reportsProgress(): boolean {
     return this.#keepsIds !== false;
   }

@@ -3,6 +3,7 @@
 import { WatchCreateRequest_FilterType } from "@etcd-ts/api/etcdserverpb";
 import type { MetadataEntries } from "@etcd-ts/grpc";
 import type { Caller } from "./caller.js";
+import { explainDenial } from "./denial.js";
 import { abortReason, closedError } from "./errors.js";
 import { type Bytes, type RangeOptions, wireRange } from "./keys.js";
 import { requestRules } from "./ops.js";
@@ -73,6 +74,12 @@ export class WatchClient {
       },
       requestProgress: () => stream.requestProgress(),
       reportsProgress: () => stream.reportsProgress,
+      explain: (error) => {
+        const { identity } = this.#caller;
+        return identity
+          ? explainDenial(error, identity, { path: "Watch", request, metadata: options.metadata })
+          : error;
+      },
       setBusy: this.#setBusy,
       onInterrupted: (error) => options.onInterrupted?.(error),
     });

@@ -46,8 +46,10 @@ export interface WatcherHost {
   readonly setBusy?: (isBusy: boolean) => void;
   /** Requests progress for the watches of the stream. */
   requestProgress?(): void;
-  /** @internal Whether the server responds to progress requests. */
+  /** Whether the server responds to progress requests. */
   reportsProgress?(): boolean;
+  /** Returns the error that the consumer gets in place of the server's. */
+  explain?(error: unknown): unknown;
   /** Observes the registration, which may happen many times. */
   onRegister?(request: WatchCreateRequestInit): void;
   onRegistered?(header: ResponseHeader): void;
@@ -241,8 +243,9 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
   }
 
   /** The watch is over; with an error, the consumer's loop throws it after what waits. */
-  end(error?: unknown, header?: ResponseHeader): void {
+  end(cause?: unknown, header?: ResponseHeader): void {
     if (this.#ended) return;
+    const error = this.#host.explain?.(cause) ?? cause;
     if (header !== undefined) this.#header = header;
     this.#ended = true;
     this.#settleCreated();

@@ -2,6 +2,7 @@
 
 import { EtcdError } from "@etcd-ts/api";
 import type { MetadataEntries } from "@etcd-ts/grpc";
+import { bounded } from "./bounds.js";
 import type { CallOptions } from "./caller.js";
 import { type Loop, leavable } from "./leavable.js";
 import { keyHeader, positionHeader } from "./retry-positions.js";
@@ -46,6 +47,21 @@ export function beforeWrite<T>(request: Promise<T>, { signal }: CallOptions): Pr
     if (signal?.aborted === true || !(error instanceof EtcdError) || error.outcome === "notDone") throw error;
     throw new EtcdError({ code: error.code, message: error.message, outcome: "notDone" }, error.cause);
   });
+}
+
+/** Waits for the asynchronous checks of a write's values. Resolves with the write's options, which have the time that is left. */
+export async function afterChecks<Options extends CallOptions>(
+  client: { readonly clock: ClientClock; readonly timeoutMs: number | undefined },
+  checks: readonly Promise<unknown>[],
+  options: Options,
+): Promise<Options> {
+  const { signal, timeoutMs = client.timeoutMs } = options;
+  const call = wholeCall(client.clock, { signal, timeoutMs });
+  await beforeWrite(
+    bounded(client.clock, call, (bounds) => bounds.race(Promise.all(checks))),
+    call,
+  );
+  return options.timeoutMs === undefined ? options : { ...options, timeoutMs: call.timeoutMs };
 }
 
 /** Leaves out a program's idempotency key. It names one request, and the server would refuse it on the next. */

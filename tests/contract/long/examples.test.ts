@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
-import { connect, type Etcd } from "@etcd-ts/client";
+import { connect, type Etcd, json } from "@etcd-ts/client";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { subject } from "../../../harness/contract/client-servers.js";
 import { subjectCommand } from "../../../harness/contract/subject-process.js";
@@ -119,7 +119,7 @@ describe(`the examples with ${subject.name}`, () => {
         for (let text = await line(); text !== undefined; text = await line()) done.push(text.replace(/^\w+: /, ""));
       });
       const submit = async (ids: readonly number[]): Promise<void> => {
-        for (const id of ids) await etcd.keyspace("jobs/").put(String(id), `job ${id}`);
+        for (const id of ids) await etcd.queue("jobs", json()).enqueue({ chore: `job ${id}` });
         await untilSize("jobs/", 0);
       };
       await submit([0, 1, 2]);
@@ -192,7 +192,7 @@ describe(`the examples with ${subject.name}`, () => {
   describe("the queue", () => {
     /** Runs a worker after `setup`, which places a fault in it. */
     function faultyWorker(setup: string): Program {
-      const code = `import * as sdk from "@etcd-ts/client"; ${setup}; await import(process.argv[1]);`;
+      const code = `${setup}; await import(process.argv[1]);`;
       const program = join(repository, "build/examples/queue.js");
       const worker = start("queue", ["--input-type=module", "--eval", code, program, member.endpoint, "faulty"]);
       onTestFinished(() => void worker.child.kill("SIGKILL"));
@@ -202,44 +202,9 @@ describe(`the examples with ${subject.name}`, () => {
       console.log = (line) => { console.log = log; log(line); process.kill(process.pid, "${signal}"); }`;
 
     it.each(["SIGKILL", "SIGSTOP"])("gives a job to another worker after %s", async (signal) => {
-      await etcd.keyspace("jobs/").put("1", "wash");
+      await etcd.queue("jobs", json()).enqueue({ chore: "wash" });
       await faultyWorker(duringFirstJob(signal)).until("faulty: wash");
       await faultyWorker("").until("faulty: wash");
-      await untilSize("jobs/", 0);
-    });
-
-    it("keeps a job that is written again while it is done", async () => {
-      await etcd.keyspace("jobs/").put("1", "wash");
-      const worker = faultyWorker(duringFirstJob("SIGSTOP"));
-      await worker.until("faulty: wash");
-      await etcd.keyspace("jobs/").put("1", "dry");
-      // The worker may not have stopped yet.
-      const resuming = setInterval(() => worker.child.kill("SIGCONT"), 20);
-      await worker.until("faulty: dry").finally(() => clearInterval(resuming));
-      await untilSize("jobs/", 0);
-    });
-
-    it("does not lock a job that it cannot read, which would wake every worker again", async () => {
-      await etcd.client.kv.put(Buffer.from("jobs/a\xff", "latin1"), "binary");
-      await etcd.keyspace("jobs/").put("b", "wash");
-      onTestFinished(async () => void (await etcd.keyspace("jobs/").deleteAll()));
-      const worker = faultyWorker(`const { tryLock } = sdk.Etcd.prototype;
-        sdk.Etcd.prototype.tryLock = function (...args) {
-          console.log(args[0]);
-          return tryLock.apply(this, args);
-        }`);
-      expect(await worker.line()).toBe("jobs/.locks/b");
-    });
-
-    it("tries again after the errors that a pause causes in tryLock, and takes any id", async () => {
-      await etcd.commit({ then: ["a", "a/b"].map((id) => etcd.keyspace("jobs/").op.put(id, id)) });
-      const worker = faultyWorker(`const { tryLock } = sdk.Etcd.prototype;
-        const errors = [new sdk.ConcurrencyError("sessionExpired"), new sdk.EtcdError({ code: 4, message: "deadline" })];
-        sdk.Etcd.prototype.tryLock = function (...args) {
-          return errors.length > 0 ? Promise.reject(errors.pop()) : tryLock.apply(this, args);
-        }`);
-      await worker.until("faulty: a");
-      await worker.until("faulty: a/b");
       await untilSize("jobs/", 0);
     });
   });

@@ -14,7 +14,7 @@ import {
   stm,
 } from "@etcd-ts/client";
 import { startEtcd } from "@etcd-ts/server";
-import { afterAll, beforeAll, beforeEach, describe, expect, inject, it, vi } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from "vitest";
 
 let server;
 let other;
@@ -166,17 +166,23 @@ const optionValues = () => ({
 });
 
 const refused = (names) => Object.fromEntries(names.split(" ").map((name) => [name, TypeError]));
-const noConditions = refused("revision ifRevision fence if");
+const noConditions = refused("revision ifRevision if");
+const inOperation = { ...noConditions, ...refused("fence") };
 const expiring = { ttl: "v/700 3/900", lease: "v/900 3/900" };
-const following = { prefix: "b,4", keepLastValid: "a,2 b,4", ...refused("revision") };
+const following = { prefix: "b,4", keepLastValid: "a,2 b,4", ...refused("revision startKey endKey") };
 const listing = { revision: "1", prefix: "3", limit: "2", reverse: "3 2", startKey: "3", endKey: "2", keysOnly: "- -" };
-const locking = { ttl: "/700", holder: "me/600" };
+const locking = { ttl: "/700", holder: "me/600", ...refused("lease") };
+const ownLease = { ttl: "v/700", ...refused("lease") };
 const misplaced = { ...noConditions, ...refused("ttl lease") };
 const putA = (options?) => ({ then: [keys.op.put("a", "v", options)] });
 
 /** Each method's call, its result without options, and the options that change the result. All others must not. */
 const methods = {
-  get: [async (o) => values([await keys.get("a", o)]), "2", { revision: "1", keysOnly: "", ...refused("prefix") }],
+  get: [
+    async (o) => values([await keys.get("a", o)]),
+    "2",
+    { revision: "1", keysOnly: "", ...refused("prefix reverse") },
+  ],
   getMany: [async (o) => values(await keys.getMany(["a", "b"], o)), "2 3", { revision: "1 -" }],
   count: [(o) => keys.count(o), 2, { revision: 1, prefix: 1, startKey: 1, endKey: 1 }],
   list: [async (o) => values(await take(keys.list(o))), "2 3", listing],
@@ -210,7 +216,7 @@ const methods = {
   watch: [
     async (o) => values([await first(keys.watch(from(o)))]),
     "1",
-    { fromRevision: "2", withCurrent: "2", prefix: "3", ...refused("revision") },
+    { fromRevision: "2", withCurrent: "2", prefix: "3", ...refused("revision startKey endKey") },
   ],
   watchKey: [
     async (o) => values([await first(keys.watchKey("a", from(o)))]),
@@ -228,15 +234,15 @@ const methods = {
   ],
   lock: [(o) => holding(etcd.lock("k/held", { ttl: 600, ...o })), "/600", locking],
   tryLock: [(o) => holding(etcd.tryLock("k/held", { ttl: 600, ...o })), "/600", locking],
-  campaign: [(o) => holding(etcd.campaign("k/held", "v", { ttl: 600, ...o })), "v/600", { ttl: "v/700" }],
-  announce: [(o) => holding(etcd.announce("k/held/a", "v", { ttl: 600, ...o })), "v/600", { ttl: "v/700" }],
-  lease: [(o) => leasing(etcd.lease({ ttl: 600, ...o })), "v/600", { ttl: "v/700" }],
-  lead: [(o) => led({ ttl: 600, ...o }), "v/600", { ttl: "v/700" }],
+  campaign: [(o) => holding(etcd.campaign("k/held", "v", { ttl: 600, ...o })), "v/600", ownLease],
+  announce: [(o) => holding(etcd.announce("k/held/a", "v", { ttl: 600, ...o })), "v/600", ownLease],
+  lease: [(o) => leasing(etcd.lease({ ttl: 600, ...o })), "v/600", ownLease],
+  lead: [(o) => led({ ttl: 600, ...o }), "v/600", ownLease],
   leader: [(o) => first(etcd.leader("election", o)), "me", {}],
 };
 const operations = {
-  "op.put": [(o) => written(etcd.commit(putA(o))), "v 3/900", { ...noConditions, ...expiring, ...refused("prefix") }],
-  "op.delete": [(o) => written(etcd.commit({ then: [keys.op.delete("a", o)] })), "3/900", noConditions],
+  "op.put": [(o) => written(etcd.commit(putA(o))), "v 3/900", { ...inOperation, ...expiring, ...refused("prefix") }],
+  "op.delete": [(o) => written(etcd.commit({ then: [keys.op.delete("a", o)] })), "3/900", inOperation],
 };
 /** Further ways through the methods that make other requests. */
 const paths = {
@@ -255,7 +261,7 @@ const paths = {
 
 it("the table has every method", () => {
   const names = [Etcd, Keyspace].flatMap(({ prototype }) => Object.getOwnPropertyNames(prototype));
-  const withoutCalls = ["constructor", "keyspace", "status", "on", "off", "close"];
+  const withoutCalls = ["constructor", "keyspace", "counter", "queue", "status", "on", "off", "close"];
   expect(names.filter((name) => !withoutCalls.includes(name)).sort()).toEqual(Object.keys(methods).sort());
 });
 
@@ -280,7 +286,7 @@ const asOfOld = {
   ...refused("remainingTtl history watch watchKey follow followWithRevision view"),
   ...refused("put update delete deleteAll commit commitWithRevision op.put op.delete"),
 };
-const asLock = refused("deleteAll op.put op.delete");
+const asLock = refused("op.put op.delete");
 const leased = { put: expiring.lease, update: expiring.lease, "op.put": expiring.lease };
 
 /** Each object that the SDK returns, and the methods whose results it changes as their options. */
@@ -297,7 +303,7 @@ const returned = {
       await mutex.lock();
       return mutex;
     },
-    refused("deleteAll"),
+    asLock,
   ],
   announcement: [() => other.announce("here", "v", { ttl: 600 }), refused("deleteAll")],
   entry: [() => other.keyspace("k/").put("a", "1", { lease }), { ...asOfOld, ...leased }],
@@ -315,7 +321,6 @@ const testedObjects = Object.entries(returned).filter(([name]) => inject("isFull
 
 /** The table adds options of its own to some calls, which makes those a test of copies such as `{ ...lock }`. */
 it.each(testedObjects)("no field of a returned %s is taken for another option", async (_, [make, changed]) => {
-  using warn = vi.spyOn(process, "emitWarning");
   const [results, expected] = [{}, {}];
   for (const [name, [call, plain]] of Object.entries({ ...methods, ...operations, ...lowLevel })) {
     const object = await reset(make);
@@ -325,15 +330,12 @@ it.each(testedObjects)("no field of a returned %s is taken for another option", 
     );
     await object.release?.();
   }
-  expect(warn).not.toHaveBeenCalled();
   expect(results).toEqual(expected);
 });
 
-// This comes after the returned objects, because it uses up warnings that are given only once.
 it.each(Object.entries({ ...methods, ...operations }))(
   "%s uses, refuses or ignores each option",
   async (_, [call, plain, changed]) => {
-    using _warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
     const [results, expected] = [{}, {}];
     for (const name of Object.keys(optionValues())) {
       await reset();
@@ -364,7 +366,8 @@ it("a copy of a lock without its methods reads the current value", async () => {
   await using lock = await reset(() => other.lock("lock", { ttl: 600 }));
   const { isHeld: _, ...copy } = lock;
   expect((await keys.get("a", copy)).value).toBe("2");
-  await expect(keys.put("a", "v", copy)).rejects.toThrow("if: [lock.fence]");
+  await lock.release();
+  await expect(keys.put("a", "v", copy)).rejects.toMatchObject({ reason: "ownershipLost" });
 });
 
 it.each([
@@ -436,7 +439,9 @@ it.each(["update with a ttl", "commit with a ttl", "getMany in two parts"])(
 it("a mutex's tryLock outlasts an outage only with a timeout", async () => {
   const session = await Session.create(etcd.client, { ttl: 600 });
   [outageAt, outageLeftMs] = [sent.length, 15_000];
-  await new Mutex(session, "k/m").tryLock({ timeoutMs: 120_000 });
+  const mutex = new Mutex(session, "k/m");
+  await mutex.tryLock({ timeoutMs: 120_000 });
+  await mutex.unlock();
   [outageAt, outageLeftMs] = [sent.length, 15_000];
   await expect(new Mutex(session, "k/n").tryLock()).rejects.toMatchObject({ code: 4 });
   await session.close();
@@ -455,22 +460,19 @@ it("withCurrent misses no write, and gives a revision for a key that does not ex
 });
 
 it.each([
-  ["put", () => ({ ifRevision: undefined, revision: undefined, fence: false, if: null })],
+  ["put", () => ({ revision: undefined, fence: false, if: null })],
   ["put", () => ({ ifRevision: old + 1, revision: old + 1 })],
-  ["update", () => ({ metadata: { team: "a" } })],
-  ["lock", () => ({ metadata: ["tag"] })],
-  ["lock", () => ({ metadataId: 1 })],
   ["watch", () => ({ prefix: true })],
   ["follow", () => ({ prefix: true })],
   ["follow", () => held],
   ["list", () => held],
   ["list", () => ({ limit: 0, revision: 0 })],
   ["deleteAll", () => new AbortController()],
-])("%s still takes options that worked in 1.0.0: %s", async (name, options) => {
+])("%s takes options that ask for nothing else: %s", async (name, options) => {
   expect(await methods[name][0](options())).toBe(methods[name][1]);
 });
 
-it.each(["put", "update", "delete", "commit"])("%s still takes a lock for its signal", async (name) => {
+it.each(["put", "update", "delete", "commit"])("%s takes a lock for its signal", async (name) => {
   const [call, result] = methods[name];
   await expect(call({ ...held, signal: AbortSignal.abort(new Error("lost")) })).rejects.toThrow(/lost|cancel/);
   expect(await call(held)).toBe(result);
@@ -480,7 +482,7 @@ it.each([
   ["put", (entry) => keys.put("a", "v", entry)],
   ["update", (entry) => keys.update("a", () => "v", entry)],
   ["op.put", (entry) => etcd.commit(putA(entry))],
-])("%s still takes an entry for its lease", async (_, write) => {
+])("%s takes an entry for its lease", async (_, write) => {
   expect(await written(write(await keys.get("b")))).toBe(expiring.lease);
 });
 
@@ -498,7 +500,7 @@ it("refuses an entry or a lock of which it would use nothing", async () => {
   expect(() => putA(held)).toThrow(TypeError);
 });
 
-it("commit still takes the options of its puts and the lock that fences it", async () => {
+it("commit takes the options of its puts and the lock that fences it", async () => {
   const shared = { ttl: 700, timeoutMs: 120_000 };
   expect(await written(etcd.commit(putA(shared), shared))).toBe(expiring.ttl);
   expect(await written(etcd.commit({ if: [held.fence], ...putA() }, held))).toBe("v 3/900");

@@ -11,7 +11,7 @@ import { isCompactedError } from "../errors.js";
 import { HistoryChangedError } from "../history-check.js";
 import { type Bytes, toBytes } from "../keys.js";
 import { type Loop, leavable } from "../leavable.js";
-import { compare, op } from "../ops.js";
+import { type Compare, compare, op } from "../ops.js";
 import { callRules, checkOptions } from "../options.js";
 import { persistently } from "../persist.js";
 import { ConcurrencyError } from "./errors.js";
@@ -66,9 +66,14 @@ export class Election {
     return this.#ownership?.signal ?? AbortSignal.abort(new ConcurrencyError("electionNotLeader"));
   }
 
-  /** Whether this candidate leads, as far as this process can know. Checks the clock. The key is watched from the first call on. */
+  /** Whether this candidate leads, as far as this process can know. Checks the clock. */
   isHeld(): boolean {
     return this.#ownership?.isHeld() ?? false;
+  }
+
+  /** A condition that holds while this candidate leads. A write whose options are the election is fenced by it. */
+  get fence(): Compare {
+    return this.#ownership?.fence ?? compare.createRevision(this.#queue.key, "=", -1);
   }
 
   /** Header of the last response that changed something. */
@@ -101,7 +106,7 @@ export class Election {
     const { key, revision } = place;
     if (this.#ownership?.place.revision === revision) return;
     this.#ownership?.lose(new ConcurrencyError("ownershipLost"));
-    this.#ownership = new Ownership(this.#queue, { key, revision }, header, metadata);
+    this.#ownership = Ownership.acquired(this.#queue, { key, revision }, header, metadata);
   }
 
   /** Changes the value while leading. Rejects with the reason `electionNotLeader` when leadership was lost. */

@@ -41,7 +41,7 @@ export class Mutex {
     return this.#ownership?.signal ?? AbortSignal.abort(new ConcurrencyError("lockReleased"));
   }
 
-  /** Whether the lock is held, as far as this process can know. Checks the clock. The key is watched from the first call on. */
+  /** Whether the lock is held, as far as this process can know. Checks the clock. */
   isHeld(): boolean {
     return this.#ownership?.isHeld() ?? false;
   }
@@ -73,7 +73,12 @@ export class Mutex {
 
   /** A condition for transactions that must only happen while the lock is held. It is false while the lock is waited for. */
   isOwner(): Compare {
-    return compare.createRevision(this.key, "=", this.#ownership?.place.revision ?? -1);
+    return this.#ownership?.fence ?? compare.createRevision(this.key, "=", -1);
+  }
+
+  /** Equals `isOwner()`. A write whose options are the mutex is therefore fenced. */
+  get fence(): Compare {
+    return this.isOwner();
   }
 
   async #acquire(given: CallOptions, { mayWait }: Pick<AcquireOptions, "mayWait">): Promise<ResponseHeader> {
@@ -88,7 +93,7 @@ export class Mutex {
     const { place, header } = await this.#queue.acquire({ value: "", mayWait, metadata, onJoined, onLeft }, options);
     if (this.#ownership?.place.revision !== place.revision) {
       this.#ownership?.lose(new ConcurrencyError("ownershipLost"));
-      this.#ownership = new Ownership(this.#queue, place, header, metadata);
+      this.#ownership = Ownership.acquired(this.#queue, place, header, metadata);
     }
     return header;
   }

@@ -4,6 +4,8 @@ import type { ResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import { bounded } from "../bounds.js";
 import type { CallOptions } from "../caller.js";
 import { closedError } from "../errors.js";
+import { fenceOf } from "../fence.js";
+import type { Compare } from "../ops.js";
 import { backOff } from "../persist.js";
 import { isTransient } from "../retry.js";
 import { waitForDeletion } from "./deletion.js";
@@ -17,6 +19,8 @@ const rereadMs = 1_000;
 
 export class Ownership {
   readonly place: Place;
+  /** After a restore, another holder can have the same revision, but never the same key. */
+  readonly fence: Compare;
   readonly #queue: Queue;
   readonly #header: ResponseHeader | undefined;
   readonly #metadata: CallOptions["metadata"];
@@ -32,25 +36,39 @@ export class Ownership {
     this.#queue = queue;
     this.#header = header;
     this.#metadata = metadata;
+    this.fence = fenceOf(place, {
+      client: queue.session.client.kv,
+      clusterId: header?.clusterId,
+      onFailed: (error) => this.lose(error),
+    });
   }
 
   /**
-   * Aborted at the loss. The key is watched from the first use on, so that a holder that never uses it needs no watch.
+   * The ownership of a place that was just acquired. Its key is watched at once if this process renews the lease. A member that
+   * acquires for a caller of its lock service does not stay to see the loss.
    */
+  static acquired(queue: Queue, place: Place, header: ResponseHeader, metadata: CallOptions["metadata"]): Ownership {
+    const ownership = new Ownership(queue, place, header, metadata);
+    if (queue.session.lost !== undefined) ownership.watch();
+    return ownership;
+  }
+
+  /** Aborted at the loss. */
   get signal(): AbortSignal {
-    this.#start();
+    this.watch();
     return this.#lost.signal;
   }
 
   /** It also compares the clock with the lease's deadline. */
   isHeld(): boolean {
-    this.#start();
+    this.watch();
     return (this.#queue.session.isAlive?.() ?? true) && !this.#over.signal.aborted;
   }
 
   /** The holder gives the place up; `signal` is not aborted. */
   release(): void {
-    this.#queue.session.lost?.removeEventListener("abort", this.#onSessionLost);
+    const { lost, ended } = this.#queue.session;
+    for (const signal of [lost, ended]) signal?.removeEventListener("abort", this.#onSessionLost);
     this.#over.abort();
   }
 
@@ -60,14 +78,16 @@ export class Ownership {
     this.#lost.abort(reason);
   }
 
-  readonly #onSessionLost = (): void => this.lose(this.#queue.session.lost?.reason);
+  readonly #onSessionLost = (): void =>
+    this.lose(this.#queue.session.lost?.reason ?? new ConcurrencyError("sessionExpired"));
 
-  #start(): void {
+  /** Starts to watch the key, unless it is watched already. */
+  watch(): void {
     if (this.#isWatching || this.#over.signal.aborted) return;
     this.#isWatching = true;
-    const { lost } = this.#queue.session;
-    if (lost?.aborted === true) return this.#onSessionLost();
-    lost?.addEventListener("abort", this.#onSessionLost);
+    const { lost, ended } = this.#queue.session;
+    if (lost?.aborted === true || ended?.aborted === true) return this.#onSessionLost();
+    for (const signal of [lost, ended]) signal?.addEventListener("abort", this.#onSessionLost);
     this.#watchKey().then(
       () => this.lose(new ConcurrencyError("ownershipLost")),
       () => this.lose(closedError()),

@@ -1,5 +1,7 @@
 /** A lease that is renewed while its owner lives. Source: etcd client/v3/concurrency/session.go. */
 
+import { setMaxListeners } from "node:events";
+import type { EtcdError } from "@etcd-ts/api";
 import type { MetadataEntries } from "@etcd-ts/grpc";
 import { bounded } from "../bounds.js";
 import type { CallOptions } from "../caller.js";
@@ -13,6 +15,8 @@ export interface LeaseHolder {
   readonly leaseId: bigint;
   /** Aborted when the lease is known to have ended. Absent if this process does not renew it. */
   readonly lost?: AbortSignal;
+  /** Aborted when this process has stopped renewing the lease on purpose. */
+  readonly ended?: AbortSignal;
   /** Whether the lease has time left by the clock. Absent if this process does not renew it. */
   readonly isAlive?: () => boolean;
   /** The lease is for one place in one queue, and is revoked when that is given up. */
@@ -30,6 +34,7 @@ export class Session implements LeaseHolder {
   readonly client: EtcdClient;
   readonly leaseId: bigint;
   readonly #keepAlive: KeepAlive;
+  readonly #ended: AbortController = new AbortController();
   /** Whether the lease was granted for this session. */
   #ownsLease = false;
 
@@ -37,6 +42,8 @@ export class Session implements LeaseHolder {
     this.client = client;
     this.leaseId = leaseId;
     this.#keepAlive = keepAlive;
+    // Each lock of the session listens to both, which Node would take for a leak.
+    setMaxListeners(0, keepAlive.lost, this.#ended.signal);
   }
 
   /** Grants a lease, or takes one that was granted, and renews it. `ttl` in seconds. */
@@ -74,9 +81,20 @@ export class Session implements LeaseHolder {
     return this.#keepAlive.lost;
   }
 
+  /** @internal */
+  get ended(): AbortSignal {
+    return this.#ended.signal;
+  }
+
+  /** @internal Stops renewing the lease, and aborts `lost`. */
+  lose(error: EtcdError): void {
+    this.#keepAlive.fail(error);
+  }
+
   /** Stops renewing the lease. The lease and its keys remain until it expires. */
   orphan(): void {
     this.#keepAlive.stop();
+    this.#ended.abort();
   }
 
   /** Ends the lease, and with it all locks and candidacies of the session. */

@@ -7,8 +7,9 @@ import { latin1FromBytes } from "@etcd-ts/api";
 import type { TxnResponse } from "@etcd-ts/api/etcdserverpb";
 import type { KeyValue } from "@etcd-ts/api/mvccpb";
 import { bounded } from "../bounds.js";
-import type { CallOptions, WithHeader } from "../caller.js";
+import type { WithHeader } from "../caller.js";
 import type { EtcdClient } from "../client.js";
+import type { WriteOptions } from "../fence.js";
 import { type Bytes, toBytes, toText } from "../keys.js";
 import { type Compare, compare, type Op, op, type PutOptions } from "../ops.js";
 import { ConcurrencyError } from "./errors.js";
@@ -22,7 +23,7 @@ import { readPairs } from "./queue.js";
  */
 export type Isolation = "serializableSnapshot" | "serializable" | "repeatableReads" | "readCommitted";
 
-export interface StmOptions extends CallOptions {
+export interface StmOptions extends WriteOptions {
   readonly isolation?: Isolation | undefined;
   /** Keys that will be read: they are fetched at once. */
   readonly prefetch?: readonly Bytes[] | undefined;
@@ -57,7 +58,9 @@ export function stm<T>(
 ): Promise<{ readonly result: T; readonly txn: WithHeader<TxnResponse> }> {
   if (options.timeoutMs === undefined) return runs(client, apply, options);
   // The signal ends all runs at the deadline. Each request keeps the timeout, so that the client's does not end it sooner.
-  return bounded(client.clock, options, ({ signal }) => runs(client, apply, { ...options, signal }));
+  return bounded(client.clock, options, ({ signal }) =>
+    runs(client, apply, { ...options, signal, fence: options.fence }),
+  );
 }
 
 async function runs<T>(
@@ -102,7 +105,7 @@ interface Write {
 
 class Run implements Transaction {
   readonly #client: EtcdClient;
-  readonly #options: CallOptions;
+  readonly #options: WriteOptions;
   readonly #isolation: Isolation;
   /** Reads and writes are indexed by their key as a latin1 string. */
   readonly #reads: Map<string, Read>;
@@ -113,7 +116,12 @@ class Run implements Transaction {
 
   constructor(client: EtcdClient, options: StmOptions, prefetched: Prefetched) {
     this.#client = client;
-    this.#options = { signal: options.signal, timeoutMs: options.timeoutMs, metadata: options.metadata };
+    this.#options = {
+      signal: options.signal,
+      timeoutMs: options.timeoutMs,
+      metadata: options.metadata,
+      fence: options.fence,
+    };
     this.#isolation = options.isolation ?? "serializableSnapshot";
     this.#reads = new Map();
     this.#prefetched = prefetched;

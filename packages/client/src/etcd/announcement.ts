@@ -1,37 +1,73 @@
 /** A key that exists for as long as this process runs: it is under a lease, and is put again whenever it is gone. */
 
+import { latin1FromBytes } from "@etcd-ts/api";
 import type { ResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import { bounded } from "../bounds.js";
 import type { EtcdClient } from "../client.js";
 import { waitForDeletion } from "../concurrency/deletion.js";
 import { Session } from "../concurrency/session.js";
-import { compare, op } from "../ops.js";
-import { check, checkOptions, is } from "../options.js";
-import { backOff, boundedInScope, isTemporary, persistently } from "../persist.js";
-import { sharedMetadata } from "../whole-call.js";
-import { endSession, type HoldOptions, holdRules, isLeaseLost, type LeaseOptions, ttlOf } from "./held.js";
+import type { WriteOptions } from "../fence.js";
+import { toBytes } from "../keys.js";
+import { compare, fenceRules, op, type Txn } from "../ops.js";
+import { callRules, check, checkOptions, is, type Rules } from "../options.js";
+import { backOff, boundedInScope, isTemporary, persistently, throwIfOver } from "../persist.js";
+import { afterChecks, sharedMetadata, wholeCall } from "../whole-call.js";
+import { type Codec, text } from "./codec.js";
+import { Entries } from "./entries.js";
+import { type HoldOptions, holdRules, isLeaseLost, ttlOf } from "./held.js";
+import {
+  endSession,
+  handleOf,
+  type LeaseHandle,
+  type LeaseOptions,
+  leaseHandle,
+  type ReleaseOptions,
+  releaseOnce,
+} from "./release.js";
 
 /** An announced key. Releasing it deletes the key. */
-export interface Announcement extends AsyncDisposable {
+export interface Announcement<T = string> extends AsyncDisposable {
+  /** Changes the value. The key keeps its lease, and is put again with this value from now on. */
+  set(value: T, options?: WriteOptions): Promise<void>;
   /** Deletes the key, and stops putting it again. */
-  release(): Promise<void>;
+  release(options?: ReleaseOptions): Promise<void>;
+}
+
+/** The options of `Etcd.announce`. */
+export interface AnnounceOptions<T = string> extends HoldOptions, WriteOptions {
+  /** How the value is written, such as `json()`. By default it is text. */
+  readonly codec?: Codec<unknown, T> | undefined;
+}
+
+const setRules: Rules = { ...callRules, ...fenceRules };
+const announceRules: Rules = { ...holdRules, ...fenceRules, codec: is.object };
+
+/** The announcements of each client, with their keys as latin1 strings. */
+const announced: WeakMap<EtcdClient, Map<object, string>> = new WeakMap();
+
+/** A put without a lease would detach the key from its announcement, and it would then never expire. */
+export function refuseAnnounced(client: EtcdClient, key: string): void {
+  const keys = announced.get(client);
+  if (keys === undefined || keys.size === 0 || ![...keys.values()].includes(latin1FromBytes(toBytes(key)))) return;
+  throw new TypeError(
+    `${JSON.stringify(key)} is announced, and a put would make it permanent; use the announcement's set`,
+  );
 }
 
 /** Resolves when the key exists. */
-export async function announce(
+export async function announce<T>(
   client: EtcdClient,
   key: string,
-  value: string,
-  options: HoldOptions,
-): Promise<Announcement> {
+  value: T,
+  options: AnnounceOptions<T>,
+): Promise<Announcement<T>> {
   check("the key", key, is.bytes);
-  check("the value", value, is.bytes);
-  const checked = checkOptions("announce", options, holdRules);
-  const announcer = new Announcer(client, key, value, {
-    ttl: ttlOf(checked),
-    metadata: sharedMetadata(checked.metadata),
-  });
-  await announcer.start(checked);
+  const checked = checkOptions("announce", options, announceRules);
+  if (checked.codec === undefined) check("the value", value, is.bytes);
+  const entries = new Entries("", (checked.codec ?? text) as Codec<unknown, unknown>, () => {}, client.clock);
+  const lease = { ttl: ttlOf(checked), metadata: sharedMetadata(checked.metadata) };
+  const announcer = new Announcer<T>(client, key, entries, lease);
+  await announcer.start(value, checked);
   return announcer;
 }
 
@@ -40,54 +76,130 @@ interface Written {
   readonly header: ResponseHeader;
 }
 
-class Announcer implements Announcement {
+class Announcer<T> implements Announcement<T> {
   readonly #client: EtcdClient;
   readonly #key: string;
-  readonly #value: string;
+  readonly #entries: Entries<unknown>;
   readonly #lease: LeaseOptions;
   readonly #over: AbortController = new AbortController();
+  readonly #release: Announcement["release"];
+  #value: Uint8Array = new Uint8Array();
+  /** The put that began the current lease. */
+  #written: Written | undefined;
+  /** The writes take turns, so that an older value never follows a newer one. */
+  #writing: Promise<unknown> = Promise.resolve();
+  /** The calls of `set` so far, and the number and the revision of the last one that has written. */
+  #setCount = 0;
+  #lastSet = 0;
+  #setRevision = 0;
   #running: Promise<void> = Promise.resolve();
+  #releaseTimeoutMs: number | undefined;
   /** Revokes the lease of the last put that failed or was aborted, which may have been applied all the same. */
   #abandoned: Promise<void> = Promise.resolve();
 
-  constructor(client: EtcdClient, key: string, value: string, lease: LeaseOptions) {
+  constructor(client: EtcdClient, key: string, entries: Entries<unknown>, lease: LeaseOptions) {
     this.#client = client;
     this.#key = key;
-    this.#value = value;
+    this.#entries = entries;
     this.#lease = lease;
+    this.#release = releaseOnce(client.clock, (timeoutMs) => {
+      this.#releaseTimeoutMs = timeoutMs;
+      this.#over.abort();
+      return this.#running;
+    });
   }
 
-  async start(options: HoldOptions): Promise<void> {
+  async start(value: T, given: HoldOptions & WriteOptions): Promise<void> {
+    const client = this.#client;
+    const { scope } = client;
+    const { bytes, checking } = this.#entries.encode(this.#key, value);
+    const options = checking === undefined ? given : await afterChecks(client, [checking], given);
+    this.#value = bytes;
     const mayPass = (error: unknown): boolean => isTemporary(error) || isLeaseLost(error);
-    const { scope } = this.#client;
-    const written = await boundedInScope(this.#client, options, ({ signal }) =>
-      persistently(this.#client, signal, () => this.#put(signal), mayPass),
+    const written = await boundedInScope(client, options, ({ signal }) =>
+      persistently(client, signal, () => this.#put(signal, options.fence), mayPass),
     );
+    const keys = announced.get(client) ?? new Map<object, string>();
+    announced.set(client, keys.set(this, latin1FromBytes(toBytes(this.#key))));
+    this.#over.signal.addEventListener("abort", () => keys.delete(this));
     this.#running = this.#maintain(written);
     scope?.addEventListener("abort", () => this.#over.abort(), { signal: this.#over.signal });
   }
 
-  release(): Promise<void> {
-    this.#over.abort();
-    return this.#running;
+  async set(value: T, options: WriteOptions = {}): Promise<void> {
+    const client = this.#client;
+    const { fence, signal, metadata, timeoutMs = client.timeoutMs } = checkOptions("set", options, setRules);
+    const { bytes, checking } = this.#entries.encode(this.#key, value);
+    const call = wholeCall(client.clock, { signal, timeoutMs, metadata });
+    const order = ++this.#setCount;
+    await bounded(client.clock, call, (bounds) => {
+      const put = async (): Promise<void> => {
+        await bounds.race(Promise.resolve(checking));
+        throwIfOver(client, bounds.signal);
+        if (this.#over.signal.aborted) throw new Error("the announcement was released");
+        // A later call has been faster while this one waited for a new lease.
+        if (order < this.#lastSet) return;
+        const { session } = this.#written as Written;
+        const { header } = await client.kv.put(this.#key, bytes, { ...call, fence, lease: session.leaseId });
+        [this.#value, this.#setRevision, this.#lastSet] = [bytes, header.revision, order];
+      };
+      // A lost lease is being replaced.
+      const mayPass = (error: unknown): boolean => isLeaseLost(error) && signal?.aborted !== true;
+      return bounds.race(persistently(client, bounds.signal, () => this.#inTurn(put), mayPass));
+    });
+  }
+
+  release(options?: ReleaseOptions): Promise<void> {
+    return this.#release(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
   }
 
+  get [leaseHandle](): LeaseHandle {
+    return handleOf((this.#written as Written).session);
+  }
+
+  #inTurn<Result>(write: () => Promise<Result>): Promise<Result> {
+    const result = this.#writing.then(write);
+    this.#writing = result.catch(() => {});
+    return result;
+  }
+
   /** Puts the key under a new lease. */
-  async #put(signal: AbortSignal): Promise<Written> {
+  async #put(signal: AbortSignal, fence?: WriteOptions["fence"]): Promise<Written> {
     const { metadata } = this.#lease;
     const session = await Session.create(this.#client, { ...this.#lease, signal });
+    const { leaseId: lease } = session;
     try {
-      const put = op.put(this.#key, this.#value, { lease: session.leaseId });
-      const { header } = await this.#client.kv.txn({ success: [put] }, { signal, metadata, idempotent: true });
-      return { session, header };
+      return await this.#inTurn(async () => {
+        // The condition keeps a copy that arrives late from undoing a `set`.
+        const txn = {
+          compare: [compare.lease(this.#key, "!=", lease)],
+          success: [op.put(this.#key, this.#value, { lease })],
+        };
+        const { header } = await this.#client.kv.txn(txn, { signal, metadata, fence, idempotent: true });
+        this.#written = { session, header };
+        this.#setRevision = 0;
+        return this.#written;
+      });
     } catch (error) {
-      this.#abandoned = endSession(session, this.#lease);
+      this.#abandoned = endSession(session, this.#lease, this.#releaseTimeoutMs);
       throw error;
     }
+  }
+
+  /** Puts the key if it is absent, or if a restore has undone the latest `set`. */
+  #restoration(lease: bigint): Txn {
+    const key = this.#key;
+    const put = [op.put(key, this.#value, { lease })];
+    const isOlder = [compare.lease(key, "=", lease), compare.modRevision(key, "<", this.#setRevision)];
+    return {
+      compare: [compare.createRevision(key, "=", 0)],
+      success: put,
+      failure: [op.txn({ compare: isOlder, success: put })],
+    };
   }
 
   /** Runs until the announcement is released or the client is closed. Never rejects. */
@@ -104,7 +216,7 @@ class Announcer implements Announcement {
         current = await persistently(this.#client, signal, () => this.#put(signal), anyError);
       }
     } catch {
-      await Promise.all([endSession(current.session, this.#lease), this.#abandoned]);
+      await Promise.all([endSession(current.session, this.#lease, this.#releaseTimeoutMs), this.#abandoned]);
     }
   }
 
@@ -115,10 +227,6 @@ class Announcer implements Announcement {
   #restoreWhileLeased({ session, header: written }: Written): Promise<void> {
     const client = this.#client;
     const { metadata } = this.#lease;
-    const txn = {
-      compare: [compare.createRevision(this.#key, "=", 0)],
-      success: [op.put(this.#key, this.#value, { lease: session.leaseId })],
-    };
     return bounded(client.clock, { signal: this.#over.signal }, async (bounds) => {
       const { signal } = bounds;
       bounds.endWith(session.lost, () => session.lost.reason);
@@ -127,7 +235,9 @@ class Announcer implements Announcement {
         try {
           if (header !== undefined) await waitForDeletion(client, [this.#key], header, { signal, metadata });
           header = undefined;
-          header = (await client.kv.txn(txn, { signal, metadata, idempotent: true })).header;
+          const restore = (): Promise<{ readonly header: ResponseHeader }> =>
+            client.kv.txn(this.#restoration(session.leaseId), { signal, metadata, idempotent: true });
+          header = (await bounds.race(this.#inTurn(restore))).header;
           failures = 0;
         } catch (error) {
           if (isLeaseLost(error)) return;

@@ -1,12 +1,12 @@
 /** Turns a keyspace's keys and values into bytes, and stored pairs and events into entries and changes. */
 
-import { types } from "node:util";
 import { type Event, Event_EventType, type KeyValue } from "@etcd-ts/api/mvccpb";
 import { bounded, type Wait } from "../bounds.js";
-import { toText } from "../keys.js";
+import { toBytes, toText } from "../keys.js";
 import { check, is } from "../options.js";
 import type { ClientClock } from "../transport.js";
-import { type Codec, decodeLater, InvalidValueError } from "./codec.js";
+import { type Codec, InvalidValueError, isPlain } from "./codec.js";
+import { type Encoding, editOf } from "./update-edit.js";
 
 /** A key with its value, as it was read or written. In JSON, its `lease` is a decimal string. */
 export interface Entry<T> {
@@ -40,7 +40,20 @@ export function pairsPutBy(events: readonly Event[]): (KeyValue | undefined)[] {
   return events.map(({ type, kv }) => (type === Event_EventType.DELETE ? undefined : kv));
 }
 
-function entryOf<T>(fields: Entry<T>): Entry<T> {
+/** A value that is ready to be written, once `checking` has resolved. */
+export interface Encoded<T> {
+  readonly bytes: Uint8Array;
+  /** It rejects if an asynchronous check refuses the value. */
+  readonly checking: Promise<unknown> | undefined;
+  /** What the write resolves with. */
+  value: T;
+}
+
+function isThenable(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as PromiseLike<unknown> | null | undefined)?.then === "function";
+}
+
+export function entryOf<T>(fields: Entry<T>): Entry<T> {
   return Object.defineProperty(fields, "toJSON", toJSON);
 }
 
@@ -60,6 +73,8 @@ export class Entries<T> {
   ) {
     this.#clock = clock;
     this.prefix = prefix;
+    // A program that only reads or only writes needs only one half of a codec.
+    check("the codec's encode or decode", codec?.encode ?? codec?.decode, is.function);
     this.#codec = codec;
     this.#onInvalid = onInvalid;
   }
@@ -68,33 +83,48 @@ export class Entries<T> {
     return this.prefix + check("the key", key, is.name);
   }
 
-  encode(key: string, value: unknown): Uint8Array {
-    try {
-      return this.#codec.encode(value);
-    } catch (cause) {
+  /** Encodes a value, and checks it by reading it back. Throws TypeError, unless only an asynchronous check refuses it. */
+  encode(key: string, value: unknown, encoding?: Encoding): Encoded<T> {
+    const codec = this.#codec;
+    const refuse = (cause: unknown): never => {
       const why = cause instanceof Error ? cause.message : String(cause);
       throw new TypeError(`the value for ${JSON.stringify(this.prefix + key)} cannot be encoded: ${why}`, { cause });
+    };
+    try {
+      const bytes = toBytes((encoding ?? codec).encode(value));
+      if (isPlain(codec) || codec.decode === undefined) return { bytes, checking: undefined, value: value as T };
+      const read = codec.decode(bytes.slice());
+      const resultOf = (output: unknown): T => (codec.transforms === true ? output : value) as T;
+      if (!isThenable(read) && encoding?.verify === undefined)
+        return { bytes, checking: undefined, value: resultOf(read) };
+      const finish = async (): Promise<void> => {
+        const output = await read;
+        await encoding?.verify?.(bytes, output);
+        encoded.value = resultOf(output);
+      };
+      const encoded: Encoded<T> = { bytes, checking: finish().catch(refuse), value: value as T };
+      // An operation that is never committed must not end the process.
+      encoded.checking?.catch(() => {});
+      return encoded;
+    } catch (cause) {
+      return refuse(cause);
     }
   }
 
-  /** The value that a write resolves with. */
-  asRead(key: string, value: unknown): T {
-    return this.#codec.transforms === true ? this.#codec.decode(this.encode(key, value)) : (value as T);
+  /** The encoding of a value that is made from `value`, which was read from `stored`. */
+  editOf(stored: Uint8Array, value: T): Encoding {
+    return editOf(this.#codec, stored, value);
   }
 
-  /** Waits for a result of `asRead`. The write has been done by then, so a check that fails or takes too long leaves its promise. */
-  async written(fields: Entry<T>, wait: Wait): Promise<Entry<T>> {
-    const { value } = fields;
-    if (this.#codec.hidesPromises !== true || !types.isPromise(value)) return entryOf(fields);
-    return bounded(this.#clock, wait, (bounds) => bounds.race(value)).then(
-      (resolved) => entryOf({ ...fields, value: resolved as T }),
-      () => entryOf(fields),
-    );
+  /** Decodes one pair, as `prepare` and `decode` do. */
+  async read(kv: KeyValue | undefined, wait: Wait): Promise<Entry<T> | undefined> {
+    await this.prepare([kv], wait);
+    return kv === undefined ? undefined : this.decode(kv);
   }
 
   /** Pairs must go through this before they are decoded. It returns a promise if a schema's asynchronous checks are under way. */
   prepare(pairs: readonly (KeyValue | undefined)[], wait: Wait): Promise<unknown> | undefined {
-    if (this.#codec.hidesPromises !== true) return undefined;
+    if (isPlain(this.#codec)) return undefined;
     const checks = pairs.flatMap((kv) => (kv && this.#prepare(kv)) ?? []);
     return checks.length === 0 ? undefined : bounded(this.#clock, wait, (bounds) => bounds.race(Promise.all(checks)));
   }
@@ -103,8 +133,8 @@ export class Entries<T> {
     const keep = (value: unknown): undefined => void this.#prepared.set(kv, { value: value as T });
     const fail = (cause: unknown): undefined => void this.#prepared.set(kv, { cause });
     try {
-      const value = decodeLater(this.#codec, kv.value);
-      return types.isPromise(value) ? value.then(keep, fail) : keep(value);
+      const value = this.#codec.decode(kv.value);
+      return isThenable(value) ? Promise.resolve(value).then(keep, fail) : keep(value);
     } catch (cause) {
       return fail(cause);
     }
@@ -115,7 +145,7 @@ export class Entries<T> {
     try {
       const prepared = this.#prepared.get(kv);
       if (prepared !== undefined && "cause" in prepared) throw prepared.cause;
-      const value = prepared === undefined ? this.#codec.decode(kv.value) : prepared.value;
+      const value = prepared === undefined ? (this.#codec.decode(kv.value) as T) : prepared.value;
       return entryOf({ key: this.#nameOf(kv), value, revision: kv.modRevision, lease: kv.lease });
     } catch (cause) {
       throw new InvalidValueError(toText(kv.key), kv.modRevision, cause);

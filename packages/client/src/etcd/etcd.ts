@@ -11,15 +11,17 @@
 import { EtcdError, isEtcdError } from "@etcd-ts/api";
 import type { CallOptions } from "../caller.js";
 import { EtcdClient, type EtcdClientOptions } from "../client.js";
-import { ignored, warnOnce } from "../ignored-options.js";
+import type { WriteOptions } from "../fence.js";
+import { foreign } from "../foreign-options.js";
 import { toText } from "../keys.js";
 import type { Loop } from "../leavable.js";
 import { type Compare, compareList, type Op, opList, type Txn } from "../ops.js";
-import { callRules, check, checkOptions, is, lenientCallRules, type Rule, type Rules } from "../options.js";
+import { callRules, check, checkOptions, is, type Rule, type Rules } from "../options.js";
 import type { ConnectionStatus, StatusListener } from "../status.js";
 import { type LoopCall, loopCall } from "../whole-call.js";
-import { type Announcement, announce } from "./announcement.js";
+import { type Announcement, type AnnounceOptions, announce } from "./announcement.js";
 import { type Codec, text } from "./codec.js";
+import { Counter, type CounterOptions } from "./counter.js";
 import { expiringTxn } from "./expiry.js";
 import { followPrefix } from "./follow.js";
 import {
@@ -33,6 +35,7 @@ import {
   lead,
   tryHoldLock,
 } from "./held.js";
+import { JobQueue } from "./jobs/job-queue.js";
 import { Keyspace, type KeyspaceOptions } from "./keyspace.js";
 import { holdLease, type Lease } from "./lease.js";
 import { besideTxnRules } from "./method-rules.js";
@@ -40,9 +43,9 @@ import { besideTxnRules } from "./method-rules.js";
 const defaultEndpoint = "localhost:2379";
 const connectForm = "use connect(endpoints, options)";
 const endpointsRule: Rule = { ...is.array, expected: `the endpoints (${connectForm})` };
-const misplacedEndpoints: Rules = ignored("endpoints endpoint hosts host servers url", connectForm);
+const misplacedEndpoints: Rules = foreign("endpoints endpoint hosts host servers url", connectForm);
 const commitRules: Rules = {
-  ...ignored("check checks when condition conditions guard", 'use "if"', ["if"]),
+  ...foreign("check checks when condition conditions guard", 'use "if"', ["if"]),
   if: compareList,
   then: opList,
   else: opList,
@@ -76,8 +79,8 @@ export function connect(
   );
   check("the options of connect", options, is.object);
   if (given === undefined) checkOptions("connect", { ...options }, misplacedEndpoints);
-  if (Array.isArray(options)) warnOnce("connect ignores an array as its second argument", connectForm);
-  if (is.object.accepts(third)) warnOnce("connect ignores its third argument", connectForm);
+  if (Array.isArray(options)) throw new TypeError(`connect takes no array as its second argument; ${connectForm}`);
+  if (is.object.accepts(third)) throw new TypeError(`connect takes no third argument; ${connectForm}`);
   return new Etcd(new EtcdClient({ ...options, endpoints: list, waitForReady: options.waitForReady ?? false }));
 }
 
@@ -95,6 +98,7 @@ export class Etcd implements AsyncDisposable {
 
   constructor(client: EtcdClient) {
     this.client = client;
+    client.explainDenials();
   }
 
   /** The keys that start with `prefix`, named without it. Values are text unless a codec says otherwise. */
@@ -111,6 +115,19 @@ export class Etcd implements AsyncDisposable {
     options: KeyspaceOptions = {},
   ): Keyspace<unknown> {
     return new Keyspace(this.client, prefix, codec, options);
+  }
+
+  /** A count in one key, which any number of clients can raise at once. With a `ttl` it counts within a window. */
+  counter(key: string, options: CounterOptions = {}): Counter {
+    return new Counter(this.client, key, options);
+  }
+
+  /** A queue of jobs, which are text unless a codec says otherwise. It owns the keys under `NAME/`, so store no data there. */
+  queue(name: string): JobQueue<string>;
+  queue<T, Input = T>(name: string, codec: Codec<T, Input>): JobQueue<T, Input>;
+  queue(name: string, codec: Codec<unknown> = text as Codec<unknown>, third?: unknown): JobQueue<unknown> {
+    if (is.object.accepts(third)) throw new TypeError("queue takes no options; give them to enqueue or work");
+    return new JobQueue(this.client, name, codec);
   }
 
   /**
@@ -152,12 +169,18 @@ export class Etcd implements AsyncDisposable {
   /** The leader's value now, and each time it changes; undefined while there is no leader. */
   leader(name: string, wait: CallOptions = {}): Loop<string | undefined> {
     const election = check("the name", name, is.name);
-    const checked = checkOptions("leader", wait, lenientCallRules);
+    const checked = checkOptions("leader", wait, callRules);
     return loopCall(this.client.clock, checked, (call) => leaders(this.client, election, call));
   }
 
   /** Keeps a key in place until it is released; puts it again when it was deleted or its lease was lost. */
-  announce(key: string, value: string, options: HoldOptions = {}): Promise<Announcement> {
+  announce(key: string, value: string, options?: AnnounceOptions): Promise<Announcement>;
+  announce<T>(
+    key: string,
+    value: T,
+    options: AnnounceOptions<T> & { readonly codec: Codec<unknown, T> },
+  ): Promise<Announcement<T>>;
+  announce<T>(key: string, value: T, options: AnnounceOptions<T> = {}): Promise<Announcement<T>> {
     return announce(this.client, key, value, options);
   }
 
@@ -166,15 +189,15 @@ export class Etcd implements AsyncDisposable {
     return holdLease(this.client, options);
   }
 
-  /** Does `then` if all conditions hold, otherwise `else`, at one revision; resolves with whether they held. */
-  async commit(txn: Commit, wait: CallOptions = {}): Promise<boolean> {
+  /** Does `then` if all conditions hold, otherwise `else`, at one revision; resolves with whether they held. With a lost lock as its options, it does neither, and rejects. */
+  async commit(txn: Commit, wait: WriteOptions = {}): Promise<boolean> {
     return (await this.commitWithRevision(txn, wait)).succeeded;
   }
 
   /** Works like `commit`. `revision` is that of its writes, or the current one if it changed nothing. */
   async commitWithRevision(
     txn: Commit,
-    wait: CallOptions = {},
+    wait: WriteOptions = {},
   ): Promise<{ readonly succeeded: boolean; readonly revision: number }> {
     const { if: compare, then: success, else: failure } = checkOptions("a transaction", txn, commitRules);
     const request = { compare, success, failure };
@@ -215,12 +238,12 @@ export class Etcd implements AsyncDisposable {
   }
 }
 
-/** A deadline, signal or metadata inside the transaction applies too, unless the options have their own. */
-function withCallOptionsOf(txn: Commit & CallOptions, call: CallOptions): CallOptions {
+/** A deadline, signal, fence or metadata inside the transaction applies too, unless the options have their own. */
+function withCallOptionsOf(txn: Commit & WriteOptions, call: WriteOptions): WriteOptions {
   const inTxn = { signal: txn.signal, timeoutMs: txn.timeoutMs, metadata: txn.metadata };
-  const defaults = checkOptions("a transaction", inTxn, lenientCallRules);
+  const defaults = checkOptions("a transaction", inTxn, callRules);
   const { signal = defaults.signal, timeoutMs = defaults.timeoutMs, metadata = defaults.metadata } = call;
-  return { ...call, signal, timeoutMs, metadata };
+  return { ...call, signal, timeoutMs, metadata, fence: call.fence || txn.fence };
 }
 
 /** The server's text must stay etcd's, which names neither the limit nor its value. */

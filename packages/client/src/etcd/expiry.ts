@@ -2,14 +2,15 @@
 
 import { isEtcdError } from "@etcd-ts/api";
 import type { TxnResponse } from "@etcd-ts/api/etcdserverpb";
-import type { CallOptions, WithHeader } from "../caller.js";
+import type { WithHeader } from "../caller.js";
 import type { EtcdClient } from "../client.js";
-import type { ExpiringOp, Op, Txn } from "../ops.js";
+import type { WriteOptions } from "../fence.js";
+import { checksOf, type ExpiringOp, type Op, type Txn } from "../ops.js";
 import { checkOptions, type Rules } from "../options.js";
-import { beforeWrite, wholeCall } from "../whole-call.js";
+import { afterChecks, beforeWrite, wholeCall } from "../whole-call.js";
 
 /** When a written key is deleted. At most one of the two; by default never. */
-export interface ExpiryOptions extends CallOptions {
+export interface ExpiryOptions extends WriteOptions {
   /** The key is deleted with this lease: one of `Etcd.lease`, or an id. */
   readonly lease?: bigint | { readonly id: bigint } | undefined;
   /** The key is deleted after this many seconds, unless it is written again. The server raises a TTL below its minimum. */
@@ -37,11 +38,13 @@ export function checkExpiry<T extends ExpiryOptions>(
 export async function expiringTxn(
   client: EtcdClient,
   { compare, success = [], failure = [] }: Txn,
-  options: CallOptions,
+  given: WriteOptions,
 ): Promise<{ readonly response: WithHeader<TxnResponse>; readonly leases: ReadonlyMap<number, bigint> }> {
   const leases = new Map<number, bigint>();
   const ttls = ttlsOf([...success, ...failure]);
-  if (ttls.size === 0) return { response: await client.kv.txn({ compare, success, failure }, options), leases };
+  if (ttls.size === 0) return { response: await client.kv.txn({ compare, success, failure }, given), leases };
+  const checks = checksOf({ success, failure });
+  const options = checks.length === 0 ? given : await afterChecks(client, checks, given);
   const call = wholeCall(client.clock, options);
   // The program's idempotency key goes with the transaction alone, and cannot name a second one with other leases.
   const hasOwnKey = call.metadata?.length !== options.metadata?.length;
@@ -53,7 +56,7 @@ export async function expiringTxn(
       for (const ttl of ttls) leases.set(ttl, (await beforeWrite(client.lease.grantForSession(ttl, call), call)).id);
       const txn = { compare, success: withLeases(success, leases), failure: withLeases(failure, leases) };
       used = ttls;
-      const response = await client.kv.txn(txn, { ...call, metadata: options.metadata });
+      const response = await client.kv.txn(txn, { ...call, metadata: options.metadata, fence: options.fence });
       used = ttlsOf(response.succeeded ? success : failure);
       return { response, leases };
     } catch (error) {

@@ -9,12 +9,13 @@ import { ConcurrencyError } from "../concurrency/errors.js";
 import { Ownership } from "../concurrency/ownership.js";
 import { mayJoinAgain, Queue, queuePrefix, timeoutError } from "../concurrency/queue.js";
 import { Session } from "../concurrency/session.js";
-import { ignored, otherExpiryNames, otherTtlNames } from "../ignored-options.js";
-import { type Compare, compare } from "../ops.js";
-import { callRules, check, checkOptions, is, lenientCallRules, lockRevision, type Rules } from "../options.js";
+import { foreign, otherExpiryNames, otherTtlNames } from "../foreign-options.js";
+import type { Compare } from "../ops.js";
+import { callRules, check, checkOptions, is, lockRevision, type Rules } from "../options.js";
 import { aborted, backOff, boundedInScope, isRateLimited, persistently, throwIfOver } from "../persist.js";
 import { isTransient } from "../retry.js";
 import { sharedMetadata } from "../whole-call.js";
+import { endSession, handleOf, type LeaseOptions, leaseHandle, type ReleaseOptions, releaseOnce } from "./release.js";
 
 /** Something held under a lease, until it is released or lost. */
 export interface Held extends AsyncDisposable {
@@ -25,12 +26,12 @@ export interface Held extends AsyncDisposable {
    * signal can be late after a pause: see `isHeld` and `fence`.
    */
   readonly signal: AbortSignal;
-  /** A condition for transactions that must only happen while this is held. */
+  /** A condition that holds while this is held. A write whose options are this object is fenced by it. */
   readonly fence: Compare;
   /** Whether it is still held, as far as this process can know. Checks the clock, so it is right after a pause too. */
   isHeld(): boolean;
   /** Releases it. If the server cannot be reached, others get it once the lease has expired. */
-  release(): Promise<void>;
+  release(options?: ReleaseOptions): Promise<void>;
 }
 
 export interface HeldLeadership extends Held {
@@ -54,15 +55,15 @@ export interface LockOptions extends HoldOptions {
 export type LeadOptions = Omit<HoldOptions, "timeoutMs">;
 
 export const holdRules: Rules = {
-  ...lenientCallRules,
-  ...ignored(`${otherTtlNames} ${otherExpiryNames} duration lockTimeout leaseTtl`, 'use "ttl", in seconds', ["ttl"]),
-  ...ignored("lease", 'it has a lease of its own, whose seconds are "ttl"'),
+  ...callRules,
+  ...foreign(`${otherTtlNames} ${otherExpiryNames} duration lockTimeout leaseTtl`, 'use "ttl", in seconds', ["ttl"]),
+  ...foreign("lease", 'it has a lease of its own, whose seconds are "ttl"'),
   ttl: is.number,
 };
 const lockRules: Rules = {
   ...holdRules,
-  ...ignored("acquireTimeout retryCount retries waitMs", 'use "timeoutMs", or tryLock', ["timeoutMs", "signal"]),
-  ...ignored("ifAvailable", "use tryLock"),
+  ...foreign("acquireTimeout retryCount retries waitMs", 'use "timeoutMs", or tryLock', ["timeoutMs", "signal"]),
+  ...foreign("ifAvailable", "use tryLock"),
   holder: is.string,
 };
 const leadRules: Rules = { ...holdRules, timeoutMs: 'use "signal"' };
@@ -122,12 +123,12 @@ export async function lead(
       const term = await holdLeadership(client, name, value, { ttl, signal, metadata });
       const ending = new Bounds(client.clock, { signal });
       ending.endWith(term.signal, () => term.signal.reason);
-      const release = (): Promise<void> => {
+      const release = (options?: ReleaseOptions): Promise<void> => {
         ending.end(new ConcurrencyError("electionNotLeader"));
-        return term.release();
+        return term.release(options);
       };
       try {
-        await work({ ...term, signal: ending.signal, release, [Symbol.asyncDispose]: release });
+        await work({ ...term, signal: ending.signal, release, [Symbol.asyncDispose]: () => release() });
         await aborted(ending.signal);
         failures = 0;
       } catch (error) {
@@ -174,7 +175,7 @@ function hold(client: EtcdClient, request: Request, options: HoldOptions): Promi
       queue = new Queue({ client, leaseId, lost, isAlive: () => session.isAlive(), isSingleUse: true }, name);
       try {
         const { place, header } = await queue.acquire({ value, mayWait, metadata }, { signal, timeoutMs });
-        const ownership = new Ownership(queue, place, header, metadata);
+        const ownership = Ownership.acquired(queue, place, header, metadata);
         return { held: heldOf(session, ownership, { ttl, metadata }), queue, ownership };
       } catch (error) {
         const closed = endSession(session, { ttl, metadata });
@@ -202,31 +203,18 @@ export function isLeaseLost(error: unknown): boolean {
   return isEtcdError(error) && error.reason === "leaseNotFound";
 }
 
-/** How the lease of a lock, a term or an announcement is granted and revoked. */
-export interface LeaseOptions extends Pick<CallOptions, "metadata"> {
-  readonly ttl: number;
-}
-
-/** It never rejects: when the server cannot be reached, the lease runs out by itself. */
-export function endSession(session: Session, { ttl, metadata }: LeaseOptions): Promise<void> {
-  return session.close({ timeoutMs: Math.max(1, ttl) * 1000, metadata }).catch(() => {});
-}
-
 function heldOf(session: Session, ownership: Ownership, lease: LeaseOptions): Held {
   const { place, signal } = ownership;
   signal.addEventListener("abort", () => session.orphan());
-  let released: Promise<void> | undefined;
-  const release = (): Promise<void> => {
+  const release = releaseOnce(session.client.clock, (timeoutMs) => {
     ownership.release();
-    released ??= endSession(session, lease);
-    return released;
-  };
+    return endSession(session, lease, timeoutMs);
+  });
   return {
     revision: place.revision,
-    ...{ [lockRevision]: place.revision },
+    ...{ [lockRevision]: place.revision, [leaseHandle]: handleOf(session) },
     signal,
-    // After a restore, another holder can have the same revision, but never the same key.
-    fence: compare.createRevision(place.key, "=", place.revision),
+    fence: ownership.fence,
     isHeld: () => ownership.isHeld(),
     release,
     [Symbol.asyncDispose]: release,

@@ -5,13 +5,15 @@ import { bounded } from "../bounds.js";
 import type { CallOptions } from "../caller.js";
 import type { EtcdClient } from "../client.js";
 import { ConcurrencyError } from "../concurrency/errors.js";
-import { warnOfSecondArgument } from "../ignored-options.js";
+import type { WriteOptions } from "../fence.js";
+import { refuseSecondArgument } from "../foreign-options.js";
 import type { Loop } from "../leavable.js";
-import { type Compare, compare, type ExpiringOp, type Op, op } from "../ops.js";
+import { type CheckedOp, type Compare, compare, type ExpiringOp, type Op, op } from "../ops.js";
 import { check, checkOptions, is } from "../options.js";
-import { beforeWrite, loopCall, wholeCall } from "../whole-call.js";
+import { afterChecks, beforeWrite, loopCall, wholeCall } from "../whole-call.js";
+import { refuseAnnounced } from "./announcement.js";
 import type { Codec, InvalidValueError } from "./codec.js";
-import { type Change, Entries, type Entry, type ListedKey } from "./entries.js";
+import { type Change, type Encoded, Entries, type Entry, entryOf, type ListedKey } from "./entries.js";
 import { checkExpiry, type ExpiryOptions, expiringTxn } from "./expiry.js";
 import { type FollowedState, followPrefix, valuesOf } from "./follow.js";
 import { keyHistory } from "./history.js";
@@ -24,7 +26,6 @@ import {
   type PrefixOptions,
 } from "./listing.js";
 import { checkDeleteAll, rulesOf } from "./method-rules.js";
-import { guardPromise } from "./promised-value.js";
 import { currentAndLaterEvents, readKeys, watchEvents } from "./reads.js";
 import { UpdateQueue } from "./update-queue.js";
 import { openView, type View } from "./view.js";
@@ -69,6 +70,17 @@ export interface KeyspaceCompares {
   absent(key: string): Compare;
 }
 
+/** Keeps `ifRevision: entry?.revision` from passing for no condition. */
+interface Unconditional {
+  readonly ifRevision?: never;
+}
+
+interface CheckedPut extends WriteOptions {
+  readonly ifRevision?: number;
+  readonly lease?: bigint | undefined;
+  readonly ttl?: number | undefined;
+}
+
 /** Conflicts after which `update` gives up, and its longest pause between two attempts. */
 const conflictsMax = 1000;
 const conflictPauseMsMax = 100;
@@ -76,16 +88,14 @@ const conflictPauseMsMax = 100;
 /** The keys below a prefix, named without it; made by `Etcd.keyspace`. Reads give a `T`, and writes take an `Input`. */
 export class Keyspace<T, Input = T> {
   readonly op: KeyspaceOps<Input> = {
-    put: (key, value, options = {}): ExpiringOp => {
+    put: (key, value, options = {}) => {
       const { ttl, ...rest } = checkExpiry("op.put", options, rulesOf.opPut);
-      this.#checkNoExpiryIsLost({ ttl, lease: rest.lease });
       // The low-level client would judge these again, without knowing of the `ttl`.
       const passed = Object.entries(rest).filter(([name]) => typeof rulesOf.opPut[name] !== "function");
-      const put = op.put(this.#entries.fullKey(key), this.#entries.encode(key, value), Object.fromEntries(passed));
-      return ttl === undefined ? put : { ...put, ttl };
+      return this.#putOp(key, this.#entries.encode(key, value), { ...Object.fromEntries(passed), ttl });
     },
     delete: (key, options?: unknown) => {
-      if (is.object.accepts(options)) checkOptions("op.delete", { ...(options as object) }, rulesOf.opDelete);
+      if (is.object.accepts(options) && !Array.isArray(options)) checkOptions("op.delete", options, rulesOf.opDelete);
       return op.delete(this.#entries.fullKey(key));
     },
   };
@@ -97,14 +107,9 @@ export class Keyspace<T, Input = T> {
   readonly #client: EtcdClient;
   readonly #entries: Entries<T>;
   readonly #listing: Listing<T>;
-  /** The name of an expiry option that was given to the keyspace, where it has no effect. */
-  readonly #misplacedExpiry: string | undefined;
 
   constructor(client: EtcdClient, prefix: string, codec: Codec<T, Input>, options: KeyspaceOptions = {}) {
-    // A program that only reads or only writes needs only one half of a codec.
-    check("the codec's encode or decode", codec?.encode ?? codec?.decode, is.function);
     const { onInvalid = warnOfInvalid } = checkOptions("keyspace", options, rulesOf.keyspace);
-    this.#misplacedExpiry = (["ttl", "lease"] as const).find((name) => (options as ExpiryOptions)[name]);
     this.#client = client;
     this.#entries = new Entries(check("the prefix", prefix, is.name), codec, onInvalid, client.clock);
     this.#listing = new Listing(client, this.#entries);
@@ -115,7 +120,7 @@ export class Keyspace<T, Input = T> {
     const name = this.#entries.fullKey(key);
     const checked = checkOptions("get", options, rulesOf.get);
     const call = wholeCall(this.#client.clock, checked);
-    return this.#decode((await this.#client.kv.get(name, checked)).kvs[0], call);
+    return this.#entries.read((await this.#client.kv.get(name, checked)).kvs[0], call);
   }
 
   /** The entry of each key, or undefined, in the order of the keys and all at one revision. Rejects as `get` does. */
@@ -134,7 +139,7 @@ export class Keyspace<T, Input = T> {
   /** The number of keys, including those whose values cannot be decoded. */
   count(options?: Omit<ListOptions, "limit" | "reverse">): Promise<number>;
   async count(options: ListOptions = {}, second?: unknown): Promise<number> {
-    warnOfSecondArgument("count", second);
+    refuseSecondArgument("count", second);
     return this.#listing.count(checkOptions("count", options, rulesOf.count));
   }
 
@@ -163,39 +168,22 @@ export class Keyspace<T, Input = T> {
     value: Input,
     options: ExpiryOptions & { readonly ifRevision: number },
   ): Promise<Entry<T> | undefined>;
-  put(key: string, value: Input, options?: ExpiryOptions): Promise<Entry<T>>;
+  put(key: string, value: Input, options?: ExpiryOptions & Unconditional): Promise<Entry<T>>;
   async put(
     key: string,
     value: Input,
     options: ExpiryOptions & { readonly ifRevision?: number } = {},
   ): Promise<Entry<T> | undefined> {
-    const { ifRevision, lease = 0n, ttl, ...call } = checkExpiry("put", options, rulesOf.put);
-    this.#checkNoExpiryIsLost({ ttl, lease });
+    const checked = checkExpiry("put", options, rulesOf.put);
     const name = check("the key", key, is.name);
-    const read = this.#entries.asRead(name, value);
-    const wait = wholeCall(this.#client.clock, {
-      signal: call.signal,
-      timeoutMs: call.timeoutMs ?? this.#client.timeoutMs,
-    });
-    if (ifRevision === undefined && ttl === undefined) {
-      const [fullKey, bytes] = [this.#entries.fullKey(name), this.#entries.encode(name, value)];
-      const { header } = await this.#client.kv.put(fullKey, bytes, { ...call, lease });
-      return this.#entries.written({ key: name, value: read, revision: header.revision, lease }, wait);
-    }
-    const txn = {
-      compare: ifRevision === undefined ? [] : [this.compare.revision(name, ifRevision)],
-      success: [this.op.put(name, value, ttl === undefined ? { lease } : { ttl })],
-    };
-    const { response, leases } = await expiringTxn(this.#client, txn, call);
-    if (!response.succeeded) return undefined;
-    const { revision } = response.header;
-    return this.#entries.written({ key: name, value: read, revision, lease: leases.get(ttl ?? 0) ?? lease }, wait);
+    return this.#write(name, this.#entries.encode(name, value), checked);
   }
 
   /**
    * Writes what `change` makes of the current value, and starts again when somebody else wrote the key meanwhile, so `change`
-   * may run several times. When it returns undefined, nothing is written, even if it has changed its argument. The key keeps its
-   * lease, unless the options give one. Resolves with the stored entry. The retries of one client take turns.
+   * may run several times. Of a JSON value, only the parts that it has changed are written. The key keeps its lease, unless the
+   * options give one. Resolves with the written entry. When `change` returns undefined, nothing is written, even if it has changed
+   * its argument, and the call resolves with undefined.
    */
   update(
     key: string,
@@ -213,8 +201,9 @@ export class Keyspace<T, Input = T> {
     options: ExpiryOptions = {},
   ): Promise<Entry<T> | undefined> {
     check("the callback of update", change, is.function);
-    const { ttl, lease: given, ...wait } = checkExpiry("update", options, rulesOf.update);
-    const name = this.#entries.fullKey(key);
+    const { ttl, lease: given, fence, ...wait } = checkExpiry("update", options, rulesOf.update);
+    const short = check("the key", key, is.name);
+    const name = this.#entries.fullKey(short);
     const { clock } = this.#client;
     const call = wholeCall(clock, wait);
     const queue = new UpdateQueue(this.#client, name);
@@ -225,13 +214,14 @@ export class Keyspace<T, Input = T> {
         try {
           const [kv] = (await beforeWrite(this.#client.kv.get(name, call), call)).kvs;
           // The callback gets a copy of its own, because it may change it.
-          const copy = await beforeWrite(this.#decode(kv && { ...kv, value: kv.value.slice() }, call), call);
-          const current = guardPromise(copy?.value, name);
-          const value = await queue.runCallback(() => bounds.race(Promise.resolve(change(current))));
-          if (value === undefined) return this.#decode(kv, call);
+          const copy = await beforeWrite(this.#entries.read(kv && { ...kv, value: kv.value.slice() }, call), call);
+          const edit = kv && copy && this.#entries.editOf(kv.value, copy.value);
+          const value = await queue.runCallback(() => bounds.race(Promise.resolve(change(copy?.value))));
+          if (value === undefined) return undefined;
           if (queue.mustGiveWay) continue;
           const lease = ttl === undefined ? (given ?? kv?.lease) : undefined;
-          const written = await this.put(key, value, { ...call, ifRevision: kv?.modRevision ?? 0, lease, ttl });
+          const put = { ...call, fence, ifRevision: kv?.modRevision ?? 0, lease, ttl };
+          const written = await this.#write(short, this.#entries.encode(short, value, edit), put);
           outcome = written === undefined ? "conflict" : "written";
           if (written !== undefined) return written;
         } finally {
@@ -247,7 +237,9 @@ export class Keyspace<T, Input = T> {
    * Resolves with true if a key was deleted. With `ifRevision`, it deletes only the value that was written at that
    * revision.
    */
-  async delete(key: string, options: CallOptions & { readonly ifRevision?: number } = {}): Promise<boolean> {
+  delete(key: string, options: WriteOptions & { readonly ifRevision: number }): Promise<boolean>;
+  delete(key: string, options?: WriteOptions & Unconditional): Promise<boolean>;
+  async delete(key: string, options: WriteOptions & { readonly ifRevision?: number } = {}): Promise<boolean> {
     const { ifRevision, ...call } = checkOptions("delete", options, rulesOf.delete);
     if (ifRevision === undefined) return (await this.#client.kv.delete(this.#entries.fullKey(key), call)).deleted > 0;
     checkOptions("delete with ifRevision", call, rulesOf.deleteIfRevision);
@@ -257,11 +249,11 @@ export class Keyspace<T, Input = T> {
   }
 
   /** Deletes every key of the keyspace, or of a part of it, at one revision. Resolves with their number. */
-  deleteAll(options?: PrefixOptions): Promise<number>;
-  async deleteAll(options: PrefixOptions = {}, second?: unknown): Promise<number> {
-    warnOfSecondArgument("deleteAll", second);
-    const { prefix = "", signal, timeoutMs, metadata } = checkDeleteAll(options);
-    const range = { prefix: true, signal, timeoutMs, metadata };
+  deleteAll(options?: PrefixOptions & WriteOptions): Promise<number>;
+  async deleteAll(options: PrefixOptions & WriteOptions = {}, second?: unknown): Promise<number> {
+    refuseSecondArgument("deleteAll", second);
+    const { prefix = "", signal, timeoutMs, metadata, fence } = checkDeleteAll(options);
+    const range = { prefix: true, signal, timeoutMs, metadata, fence };
     return (await this.#client.kv.delete(this.#entries.fullKey(prefix), range)).deleted;
   }
 
@@ -269,7 +261,7 @@ export class Keyspace<T, Input = T> {
   list(options: ListOptions & KeysOnly): Loop<ListedKey>;
   list(options?: ListOptions): Loop<Entry<T>>;
   list(options: ListOptions = {}, second?: unknown): Loop<ListedKey> {
-    warnOfSecondArgument("list", second);
+    refuseSecondArgument("list", second);
     const checked = checkOptions("list", options, rulesOf.list);
     if ((checked.limit ?? 0) < 0) throw new TypeError("the option limit of list must not be negative");
     return loopCall(this.#client.clock, checked, (call) => this.#listing.list(checked, call));
@@ -283,7 +275,7 @@ export class Keyspace<T, Input = T> {
   page(options: KeyspacePageOptions & KeysOnly): Promise<Page<ListedKey>>;
   page(options?: KeyspacePageOptions): Promise<Page<Entry<T>>>;
   async page(options: KeyspacePageOptions = {}, second?: unknown): Promise<Page<ListedKey>> {
-    warnOfSecondArgument("page", second);
+    refuseSecondArgument("page", second);
     return this.#listing.page(checkOptions("page", options, rulesOf.page));
   }
 
@@ -294,7 +286,7 @@ export class Keyspace<T, Input = T> {
    */
   watch(options?: WatchStart & PrefixOptions): Loop<Change<T>>;
   watch(options: WatchStart & PrefixOptions = {}, second?: unknown): Loop<Change<T>> {
-    warnOfSecondArgument("watch", second);
+    refuseSecondArgument("watch", second);
     const checked = checkOptions("watch", options, rulesOf.watch);
     return this.#watch(this.#entries.fullKey(checked.prefix ?? ""), { prefix: true }, checked);
   }
@@ -322,14 +314,14 @@ export class Keyspace<T, Input = T> {
    */
   follow(options?: FollowOptions): Loop<ReadonlyMap<string, T>>;
   follow(options: FollowOptions = {}, second?: unknown): Loop<ReadonlyMap<string, T>> {
-    warnOfSecondArgument("follow", second);
+    refuseSecondArgument("follow", second);
     return this.#follow(options, valuesOf);
   }
 
   /** Works like `follow`, with the revision of each state. */
   followWithRevision(options?: FollowOptions): Loop<FollowedState<T>>;
   followWithRevision(options: FollowOptions = {}, second?: unknown): Loop<FollowedState<T>> {
-    warnOfSecondArgument("followWithRevision", second);
+    refuseSecondArgument("followWithRevision", second);
     return this.#follow(options, (states) => states);
   }
 
@@ -362,10 +354,34 @@ export class Keyspace<T, Input = T> {
     );
   }
 
-  /** The constructor cannot refuse it, because a program may pass one object to the keyspace and to its writes. */
-  #checkNoExpiryIsLost({ ttl, lease }: ExpiryOptions): void {
-    if (this.#misplacedExpiry === undefined || ttl || lease) return;
-    throw new TypeError(`keyspace has no option "${this.#misplacedExpiry}"; give it to each write`);
+  #putOp(
+    key: string,
+    { bytes, checking }: Encoded<T>,
+    { ttl, ...options }: Pick<ExpiryOptions, "lease" | "ttl">,
+  ): ExpiringOp & CheckedOp {
+    const name = this.#entries.fullKey(key);
+    if (!ttl && !options.lease) refuseAnnounced(this.#client, name);
+    return { ...op.put(name, bytes, options), ...(ttl && { ttl }), ...(checking && { checking }) };
+  }
+
+  /** Resolves with undefined if `ifRevision` does not hold. */
+  async #write(key: string, encoded: Encoded<T>, options: CheckedPut): Promise<Entry<T> | undefined> {
+    const { ifRevision, lease = 0n, ttl, ...given } = options;
+    const call = encoded.checking === undefined ? given : await afterChecks(this.#client, [encoded.checking], given);
+    const { bytes, value } = encoded;
+    if (ifRevision === undefined && ttl === undefined) {
+      const name = this.#entries.fullKey(key);
+      if (lease === 0n) refuseAnnounced(this.#client, name);
+      const { header } = await this.#client.kv.put(name, bytes, { ...call, lease });
+      return entryOf({ key, value, revision: header.revision, lease });
+    }
+    const txn = {
+      compare: ifRevision === undefined ? [] : [this.compare.revision(key, ifRevision)],
+      success: [this.#putOp(key, { bytes, value, checking: undefined }, { lease, ttl })],
+    };
+    const { response, leases } = await expiringTxn(this.#client, txn, call);
+    if (!response.succeeded) return undefined;
+    return entryOf({ key, value, revision: response.header.revision, lease: leases.get(ttl ?? 0) ?? lease });
   }
 
   #watch(key: string, range: { readonly prefix: boolean }, options: WatchStart): Loop<Change<T>> {
@@ -378,11 +394,6 @@ export class Keyspace<T, Input = T> {
         call,
       ),
     );
-  }
-
-  async #decode(kv: KeyValue | undefined, call: CallOptions): Promise<Entry<T> | undefined> {
-    await this.#entries.prepare([kv], call);
-    return kv === undefined ? undefined : this.#entries.decode(kv);
   }
 }
 

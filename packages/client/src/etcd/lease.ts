@@ -5,7 +5,9 @@ import { Session } from "../concurrency/session.js";
 import { checkOptions } from "../options.js";
 import { boundedInScope, isTemporary, persistently, throwIfOver } from "../persist.js";
 import { sharedMetadata } from "../whole-call.js";
-import { endSession, type HoldOptions, holdRules, isLeaseLost, ttlOf } from "./held.js";
+import { type HoldOptions, holdRules, isLeaseLost, ttlOf } from "./held.js";
+import { watchHistory } from "./lease-history.js";
+import { endSession, handleOf, leaseHandle, type ReleaseOptions, releaseOnce } from "./release.js";
 
 /** A lease that is being renewed; made by `Etcd.lease`. Give it to writes as their `lease`. */
 export interface Lease extends AsyncDisposable {
@@ -13,12 +15,12 @@ export interface Lease extends AsyncDisposable {
   readonly id: bigint;
   /** Equals `id`. A write whose options are this object therefore gets the lease, as it gets that of an entry. */
   readonly lease: bigint;
-  /** Aborted when the lease may have ended; not by `release`. A revocation is noticed at the next renewal. */
+  /** Aborted when the lease or its keys may be gone; not by `release`. A revocation or a restore is noticed at the next renewal. */
   readonly signal: AbortSignal;
   /** Whether it is still alive, as far as this process can know. Checks the clock, so it is right after a pause too. */
   isHeld(): boolean;
   /** Revokes the lease, which deletes its keys. If the server cannot be reached, they stay until it has expired. */
-  release(): Promise<void>;
+  release(options?: ReleaseOptions): Promise<void>;
 }
 
 export async function holdLease(client: EtcdClient, given: HoldOptions): Promise<Lease> {
@@ -29,12 +31,10 @@ export async function holdLease(client: EtcdClient, given: HoldOptions): Promise
     const mayPass = (error: unknown): boolean => isTemporary(error) || isLeaseLost(error);
     return persistently(client, signal, () => Session.create(client, { ...terms, signal }), mayPass);
   });
-  let released: Promise<void> | undefined;
-  const release = (): Promise<void> => {
-    released ??= endSession(session, terms);
-    return released;
-  };
+  void watchHistory(session, terms.metadata);
+  const release = releaseOnce(client.clock, (timeoutMs) => endSession(session, terms, timeoutMs));
   return {
+    ...{ [leaseHandle]: handleOf(session) },
     id: session.leaseId,
     lease: session.leaseId,
     signal: session.lost,

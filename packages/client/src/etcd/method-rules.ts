@@ -4,14 +4,15 @@
  */
 
 import {
-  ignored,
+  foreign,
   otherConditionRules,
   otherDirectionNames,
   otherExpiryNames,
   otherSortNames,
+  otherTtlNames,
   otherTtlRules,
-} from "../ignored-options.js";
-import type { Compare, ExpiringOp, Txn } from "../ops.js";
+} from "../foreign-options.js";
+import { type ExpiringOp, fenceRules, type Txn } from "../ops.js";
 import {
   type Advice,
   callRules,
@@ -21,7 +22,6 @@ import {
   is,
   isEntry,
   isLock,
-  lenientCallRules,
   type Rule,
   type Rules,
   whenSet,
@@ -29,7 +29,7 @@ import {
 
 const inCommit = 'make it a condition in "if" of commit';
 const asCondition = 'use compare.revision(key, revision) in "if" of commit';
-const asFence = "use commit({ if: [lock.fence], then: [...] })";
+const asFence = "pass the lock to commit as its options";
 /** `targetUnion` is a property of every condition, such as a `lock.fence` that was passed as the options. */
 const notAnOption = 'a condition belongs in "if" of commit';
 const oneKeyOnly = "a condition applies to one key";
@@ -39,12 +39,11 @@ const wholeHistory = "it yields all changes, oldest first";
 
 const expiry: Rules = { lease: is.id, ttl: is.positive, ...otherTtlRules('use "ttl", in seconds') };
 const noConditions: Rules = {
-  fence: exceptFor([isLock], whenSet(asFence)),
+  ...fenceRules,
   if: whenSet(inCommit),
   targetUnion: notAnOption,
 };
-const asIfRevision: Advice = (_, { ifRevision, fence }) =>
-  ifRevision === undefined && !fence ? 'use "ifRevision"' : undefined;
+const asIfRevision: Advice = (_, { ifRevision }) => (ifRevision === undefined ? 'use "ifRevision"' : undefined);
 const conditional: Rules = {
   ...noConditions,
   ...otherConditionRules({
@@ -52,6 +51,8 @@ const conditional: Rules = {
     exists: 'use compare.exists(key) in "if" of commit',
     unchanged: 'use "ifRevision" with the revision of the entry, or 0 for a key that does not exist',
   }),
+  ...foreign("keyPrefix", 'use a keyspace, or the client\'s "namespace"'),
+  ...foreign("recursive recurse", "use deleteAll"),
   ifRevision: is.integer,
   revision: asIfRevision,
 };
@@ -60,33 +61,39 @@ const otherConditions = otherConditionRules({
   exists: 'use compare.exists(key) in "if" of commit',
   unchanged: asCondition,
 });
-const operation: Rules = { ...noConditions, ...otherConditions, ifRevision: asCondition, revision: asCondition };
+const operation: Rules = {
+  ...noConditions,
+  ...otherConditions,
+  ...foreign("lock term mutex", asFence),
+  fence: whenSet(asFence),
+  ifRevision: asCondition,
+  revision: asCondition,
+};
 const read: Rules = { ...callRules, revision: is.integer };
 /** `false` is what `isLaterPage && key` gives, and no key. */
-const bound: Rule = { ...is.name, convert: (value) => (value === false ? "" : is.name.convert?.(value)), isNew: true };
+const bound: Rule = { ...is.name, convert: (value) => (value === false ? "" : is.name.convert?.(value)) };
 const counted: Rules = {
   ...read,
-  ...ignored("start from gt gte after startAfter startkey start_key", 'use "startKey", which is included', [
+  ...foreign("start from gt gte after startAfter startkey start_key", 'use "startKey", which is included', [
     "startKey",
   ]),
-  ...ignored("end to lt lte before rangeEnd endkey end_key", 'use "endKey", which is left out', ["endKey"]),
+  ...foreign("end to lt lte before rangeEnd endkey end_key", 'use "endKey", which is left out', ["endKey"]),
   prefix: is.string,
   startKey: bound,
   endKey: bound,
 };
 const listed: Rules = {
   ...counted,
-  ...ignored("offset skip", 'use page with "cursor"', ["cursor"]),
-  ...ignored("keyOnly keys_only onlyKeys", 'use "keysOnly"', ["keysOnly"]),
-  ...ignored(`${otherDirectionNames} sort`, byKey, ["reverse"]),
-  ...ignored(otherSortNames, byKey),
-  ...ignored("take maxKeys MaxKeys maxResults", 'use "limit"', ["limit"]),
+  ...foreign("offset skip", 'use page with "cursor"', ["cursor"]),
+  ...foreign("keyOnly keys_only onlyKeys", 'use "keysOnly"', ["keysOnly"]),
+  ...foreign(`${otherDirectionNames} sort`, byKey, ["reverse"]),
+  ...foreign(otherSortNames, byKey),
+  ...foreign("take maxKeys MaxKeys maxResults", 'use "limit"', ["limit"]),
   reverse: is.boolean,
-  // Releases without the option took any value, and ignoring one only transfers more.
-  keysOnly: { ...is.boolean, isLenient: true },
+  keysOnly: is.boolean,
 };
 const watchKey: Rules = {
-  ...lenientCallRules,
+  ...callRules,
   fromRevision: is.integer,
   withCurrent: is.boolean,
   startRevision: 'use "fromRevision"',
@@ -94,7 +101,7 @@ const watchKey: Rules = {
 };
 /** The low-level client's `prefix: true` asks for what a loop over a keyspace does anyway. */
 const watchedPart: Rules = {
-  ...ignored("startKey endKey", 'use "prefix"'),
+  ...foreign("startKey endKey", 'use "prefix"'),
   prefix: { ...is.string, convert: (value) => (typeof value === "boolean" ? "" : value) },
 };
 
@@ -106,31 +113,35 @@ type Method =
   | ("watch" | "watchKey" | "follow");
 
 export const rulesOf: Readonly<Record<Method, Rules>> = {
-  keyspace: { ...ignored(otherExpiryNames, 'give "ttl" to each write, in seconds'), onInvalid: is.function },
+  keyspace: {
+    ...foreign(`ttl lease ${otherExpiryNames} ${otherTtlNames}`, 'give "ttl" to each write, in seconds'),
+    ...foreign("keyPrefix prefix namespace", "the prefix is the first argument"),
+    onInvalid: is.function,
+  },
   get: { ...read, serializable: is.boolean, notBefore: is.integer },
   getMany: read,
   count: counted,
-  list: { ...listed, ...ignored("cursor", 'use page with "cursor"'), limit: is.limit },
+  list: { ...listed, ...foreign("cursor", 'use page with "cursor"'), limit: is.limit },
   page: {
     ...listed,
-    ...ignored("pageSize perPage per_page", 'use "limit"', ["limit"]),
-    ...ignored("page pageToken nextToken continuationToken", 'use the "cursor" of the previous page', ["cursor"]),
+    ...foreign("pageSize perPage per_page", 'use "limit"', ["limit"]),
+    ...foreign("page pageToken nextToken continuationToken", 'use the "cursor" of the previous page', ["cursor"]),
     limit: is.positive,
     // A cursor of any type passes here, so that every bad one is an InvalidCursorError.
     cursor: { expected: "a cursor", accepts: () => true },
   },
-  remainingTtl: { ...lenientCallRules, revision: noRevision("only the current TTL is known") },
+  remainingTtl: { ...callRules, revision: noRevision("only the current TTL is known") },
   history: {
-    ...lenientCallRules,
+    ...callRules,
     revision: noRevision('use get with "revision"'),
     fromRevision: (value) => (Number(value) > 1 ? 'use watchKey with "fromRevision"' : undefined),
-    ...ignored(`${otherDirectionNames} ${otherSortNames} sort`, wholeHistory),
+    ...foreign(`${otherDirectionNames} ${otherSortNames} sort`, wholeHistory),
     limit: whenSet(wholeHistory),
     reverse: whenSet(wholeHistory),
   },
   put: { ...callRules, ...expiry, ...conditional, revision: exceptFor([isEntry], asIfRevision) },
   update: {
-    ...lenientCallRules,
+    ...callRules,
     ...expiry,
     ...noConditions,
     ...otherConditionRules({ absent: notInUpdate, exists: notInUpdate, unchanged: notInUpdate }),
@@ -144,25 +155,30 @@ export const rulesOf: Readonly<Record<Method, Rules>> = {
   watch: { ...watchKey, ...watchedPart },
   watchKey,
   follow: {
-    ...lenientCallRules,
+    ...callRules,
     ...watchedPart,
     keepLastValid: is.boolean,
     revision: noRevision('use list with "revision", or watch with "fromRevision"'),
   },
 };
 
+/** The other properties of a lock, a term, a mutex or a job. */
+const lockFields = ["revision", "isHeld", "release", "proclaim", "key", "id", "value", "attempt"];
+
 /** Refuses everything that is not known, also `prefix: undefined`, because ignoring it would delete the whole keyspace. */
 export function checkDeleteAll<T extends object>(options: T): T {
-  const rules: Rules = { ...callRules, prefix: is.string };
+  const rules: Rules = { ...callRules, ...fenceRules, prefix: is.string };
   const advice = "to delete some keys, use { prefix }, or commit with op.delete for each";
   check("the options of deleteAll", options, {
     expected: `an object with options (${advice})`,
     accepts: () =>
-      is.object.accepts(options) && (isPlain(options) || Object.keys(rules).some((name) => name in options)),
+      is.object.accepts(options) &&
+      (isPlain(options) || ["prefix", ...Object.keys(callRules)].some((name) => name in options)),
   });
-  const checked = checkOptions("deleteAll", options, { ...rules, ...operation });
+  const checked = checkOptions("deleteAll", options, { ...operation, ...rules });
   if ("prefix" in options) check("the option prefix of deleteAll", options.prefix, is.string);
-  const other = Object.keys(options).find((name) => !Object.hasOwn(rules, name));
+  const isOfLock = (name: string): boolean => isLock(options) && "fence" in options && lockFields.includes(name);
+  const other = Object.keys(options).find((name) => typeof rules[name] !== "object" && !isOfLock(name));
   if (other !== undefined) throw new TypeError(`deleteAll has no option ${JSON.stringify(other)}; ${advice}`);
   return checked;
 }
@@ -174,7 +190,11 @@ function isPlain(value: object): boolean {
   return !isIterable && (prototype === null || Object.getPrototypeOf(prototype) === null);
 }
 
-const expiryBesideTxn = ignored(otherExpiryNames, "use a keyspace's op.put(key, value, { ttl })", ["ttl", "lease"]);
+const expiryBesideTxn = foreign(
+  `${otherExpiryNames} ${otherTtlNames}`,
+  "use a keyspace's op.put(key, value, { ttl })",
+  ["ttl", "lease"],
+);
 
 /** Refuses an expiry or a condition that stands beside a transaction, unless the transaction has it or does not need it. */
 export function besideTxnRules({ compare = [], success = [], failure = [] }: Txn): Rules {
@@ -193,12 +213,12 @@ export function besideTxnRules({ compare = [], success = [], failure = [] }: Txn
     compare.some(({ targetUnion }) => String(targetUnion?.value) === String(value));
   return {
     ...expiryBesideTxn,
+    ...otherConditions,
     ttl: inPut("ttl"),
     lease: inPut("lease"),
     revision: (value, { fence }) => (compares(value) || fence ? undefined : asCondition),
     ifRevision: (value) => (compares(value) ? undefined : asCondition),
-    fence: (value, options) =>
-      !value || isLock(options) || compares((value as Compare).targetUnion?.value) ? undefined : asFence,
+    ...fenceRules,
     targetUnion: (value) => (compare.some((each) => each.targetUnion === value) ? undefined : notAnOption),
     if: (value) => (Array.isArray(value) && value.length > compare.length ? "put it in the first argument" : undefined),
   };

@@ -1,7 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { z as z3 } from "zod/v3";
-import { parse, parseLater } from "./standard-schema.js";
+import { parse } from "./standard-schema.js";
 
 const upper = z.string().transform(async (text) => text.toUpperCase());
 const codec = z.codec(z.string(), z.string(), { decode: async (text) => text.toUpperCase(), encode: (text) => text });
@@ -32,18 +31,15 @@ describe.each([
     ["before a check of its object", z.object({ a: inner }).refine(({ a }) => a.length > 0), (a) => ({ a })],
   ])("accepts a valid value %s", async (_, schema, shape) => {
     expect(await parse(schema, shape("a"))).toEqual(shape("A"));
-    expect(await parseLater(schema, shape("a"))).toEqual(shape("A"));
   });
 });
 
 test("a branch of a union that does not apply refuses no value", async () => {
-  for (const zod of [z, z3]) {
-    const schema = zod.literal("").or(zod.string().transform((url) => new URL(url).href));
-    expect(await parseLater(schema, "")).toBe("");
-  }
+  const schema = z.literal("").or(z.string().transform((url) => new URL(url).href));
+  expect(await parse(schema, "")).toBe("");
 });
 
 test("a deeply nested value is read", async () => {
   const value = JSON.parse(`${"[".repeat(20_000)}${"]".repeat(20_000)}`);
-  expect((await parseLater(z.any(), value)) === value).toBe(true);
+  expect((await parse(z.any(), value)) === value).toBe(true);
 });

@@ -12,7 +12,7 @@ import { Bounds, bounded, type Wait } from "../bounds.js";
 import type { CallOptions } from "../caller.js";
 import type { EtcdClient } from "../client.js";
 import { canceledError, closedError } from "../errors.js";
-import { check, checkOptions, is, lenientCallRules } from "../options.js";
+import { callRules, check, checkOptions, is } from "../options.js";
 import { backOff, boundedInScope, isTemporary } from "../persist.js";
 import type { Watcher, WatchResponse } from "../watcher.js";
 import { sharedMetadata } from "../whole-call.js";
@@ -155,7 +155,7 @@ class WatchedView<T> implements View<T> {
 
   async waitFor(revision: number, wait: Wait = {}): Promise<void> {
     const wanted = check("the revision", revision, is.integer);
-    const { signal, timeoutMs = this.#client.timeoutMs } = checkOptions("waitFor", wait, lenientCallRules);
+    const { signal, timeoutMs = this.#client.timeoutMs } = checkOptions("waitFor", wait, callRules);
     // A response since the stream ended may come from a restored cluster, whose revisions are not those of this state.
     const isComparable = this.#watcher !== undefined || this.#client.responseCount === this.#responseCountAtLoss;
     if (wanted <= this.#revision && isComparable) return;

@@ -5,7 +5,8 @@ import { nodeClock } from "../transport.js";
 const begun: string[] = [];
 
 /** Connections that never come about. */
-vi.mock("@etcd-ts/grpc", () => ({
+vi.mock("@etcd-ts/grpc", async (importOriginal) => ({
+  ...(await importOriginal()),
   GrpcChannel: class {
     state = "connecting";
     constructor({ target, authority }: { readonly target: { readonly host?: string }; readonly authority?: string }) {
@@ -66,7 +67,7 @@ it("calls a server behind a unix socket by the last part of the path", async () 
 
 it("connects to nothing once it is closed, not even to a new endpoint", () => {
   const transport = new SocketTransport({ endpoints: ["a:1"], clock: nodeClock });
-  expect(transport.mayStillAnswer).toBe(true);
+  expect(transport.mayStillConnect).toBe(true);
   transport.close();
   begun.length = 0;
   transport.setEndpoints(["a:1", "b:1"]);

@@ -47,6 +47,16 @@ const clientFlags = ["listen-client-urls", "advertise-client-urls"];
 
 /** Starts a member and resolves when it is ready. Rejects with `BootstrapError` when the options are not valid. */
 export async function startEtcd(options: EmbedOptions, startOptions: StartOptions = {}): Promise<EmbeddedEtcd> {
+  return (await startOwnedEtcd(options, startOptions)).etcd;
+}
+
+export interface OwnedEtcd {
+  readonly etcd: EmbeddedEtcd;
+  /** Gives `work` a client within the process that needs no permissions. */
+  asOwner<T>(work: (owner: EtcdClient) => Promise<T>): Promise<T>;
+}
+
+export async function startOwnedEtcd(options: EmbedOptions, startOptions: StartOptions = {}): Promise<OwnedEtcd> {
   if (options === undefined || options === null || (typeof options === "string" && options !== "")) {
     throw new BootstrapError(
       'startEtcd needs options: write startEtcd({ memory: true }) or startEtcd({ dataDir: "PATH" })',
@@ -58,7 +68,11 @@ export async function startEtcd(options: EmbedOptions, startOptions: StartOption
     client.close();
     await etcd.close();
   };
-  return {
+  const asOwner: OwnedEtcd["asOwner"] = (work) => {
+    const owner = trustedOwnClient(etcd.member, config);
+    return work(owner).finally(() => owner.close());
+  };
+  const embedded: EmbeddedEtcd = {
     clientUrls: etcd.clientUrls,
     // A recovery replaces it.
     get member() {
@@ -69,11 +83,11 @@ export async function startEtcd(options: EmbedOptions, startOptions: StartOption
     close,
     [Symbol.asyncDispose]: close,
     reset: async () => {
-      const owner = trustedOwnClient(etcd.member, config);
-      await deleteAll(owner).finally(() => owner.close());
+      await asOwner(deleteAll);
       etcd.member.retries.forgetChosenKeys();
     },
   };
+  return { etcd: embedded, asOwner };
 }
 
 /** Tries the next choice when a port is in use. Ports are bound before any data are written. */
@@ -132,7 +146,7 @@ async function deleteAll({ auth, kv, lease, maintenance }: EtcdClient): Promise<
 }
 
 /** A lease may expire or be revoked by its owner after it was listed. */
-function unlessEnded(error: unknown): void {
+export function unlessEnded(error: unknown): void {
   if (!isEtcdError(error) || error.reason !== "leaseNotFound") throw error;
 }
 

@@ -6,7 +6,8 @@
  *     const etcd = etcdForTests(hooks);
  */
 
-import { type EmbeddedEtcd, type EmbedOptions, startEtcd } from "./embedded.js";
+import type { EmbeddedEtcd, EmbedOptions } from "./embedded.js";
+import { TestServer } from "./test-server.js";
 
 type Hook = (work: () => Promise<void>) => unknown;
 
@@ -20,14 +21,29 @@ export interface TestHooks {
   readonly afterEach?: Hook;
 }
 
+/** The server of a test suite, and the failures that a test can cause. */
+export interface TestEtcd extends Pick<EmbeddedEtcd, "client" | "endpoints"> {
+  /** The server stops responding, and keeps its connections. Leases go on expiring. It lasts until `resume`, `restart` or the test's end. */
+  pause(): void;
+  /** The server responds again, also to the requests that have waited. */
+  resume(): void;
+  /** Breaks all connections. The data stay, and each lease has its whole TTL again. */
+  restart(): Promise<void>;
+  /**
+   * Ends a lease at once, which deletes its keys. It takes a lock, a term, a lease, an announcement, a job or a worker, whose holder
+   * then knows of the loss. It also takes a key that has a lease, its entry, or the lease's id.
+   */
+  expire(target: object | string | bigint): Promise<void>;
+}
+
 /**
  * A member for the tests of a file or suite, empty before each of them. It is there once tests run. It keeps its data in memory
- * unless the options name a data directory or set `memory: false`. The announcements, campaigns and waits for locks that a test
+ * unless the options name a data directory or set `memory: false`. The announcements, workers, campaigns and waits for locks that a test
  * leaves behind end with it, and its history is compacted away. The subtests of node:test are part of their parent.
  */
-export function etcdForTests(hooks: TestHooks, options: EmbedOptions = {}): Pick<EmbeddedEtcd, "client" | "endpoints"> {
-  let etcd: EmbeddedEtcd | undefined;
-  const started = (): EmbeddedEtcd => {
+export function etcdForTests(hooks: TestHooks, options: EmbedOptions = {}): TestEtcd {
+  let etcd: TestServer | undefined;
+  const started = (): TestServer => {
     if (etcd === undefined) throw new Error("etcd is there in tests and hooks only, not while they are being declared");
     return etcd;
   };
@@ -35,7 +51,7 @@ export function etcdForTests(hooks: TestHooks, options: EmbedOptions = {}): Pick
   const afterAll = hooks.afterAll ?? hooks.after;
   if (beforeAll === undefined || afterAll === undefined) throw new TypeError("give the test runner's module");
   beforeAll(async () => {
-    etcd = await startEtcd({
+    etcd = await TestServer.start({
       ...options,
       memory: options.memory ?? (options.dataDir ?? options["data-dir"]) === undefined,
     });
@@ -44,6 +60,7 @@ export function etcdForTests(hooks: TestHooks, options: EmbedOptions = {}): Pick
   let running: TestContext | undefined;
   const endTest = (): void => {
     running = undefined;
+    etcd?.resume();
     test?.abort();
     if (etcd !== undefined) etcd.client.client.scope = undefined;
   };
@@ -53,7 +70,6 @@ export function etcdForTests(hooks: TestHooks, options: EmbedOptions = {}): Pick
     endTest();
     running = this;
     await started().reset();
-    await forgetHistory(started());
     test = new AbortController();
     started().client.client.scope = test.signal;
   });
@@ -70,6 +86,10 @@ export function etcdForTests(hooks: TestHooks, options: EmbedOptions = {}): Pick
     get endpoints() {
       return started().endpoints;
     },
+    pause: () => started().pause(),
+    resume: () => started().resume(),
+    restart: () => started().restart(),
+    expire: (target) => started().expire(target),
   };
 }
 
@@ -82,13 +102,4 @@ interface TestContext {
 /** Counting the hooks would not do, because node:test runs no `afterEach` for a test that skips itself. */
 function isSubtest(test: TestContext | undefined, parent: TestContext | undefined): boolean {
   return parent?.signal?.aborted === false && test?.fullName?.startsWith(`${parent.fullName} > `) === true;
-}
-
-/** A compaction keeps the events of its own revision, so the last revision is that of a key that no test uses. */
-async function forgetHistory(etcd: EmbeddedEtcd): Promise<void> {
-  const { kv } = etcd.client.client;
-  const key = "__etcd-ts/between-tests";
-  if ((await kv.get(key)).header.revision === 1) return;
-  await kv.put(key, "");
-  await kv.compact((await kv.delete(key)).header.revision);
 }

@@ -1,9 +1,10 @@
-/** The SDK's locks, elections, announcements and `follow` as clients of a run, and what must hold of them. */
+/** The SDK's locks, elections, announcements, queue and `follow` as clients of a run, and what must hold of them. */
 
 import { Etcd, type Held } from "@etcd-ts/client";
 import type { Incarnation } from "../incarnation.js";
 import type { SimRandom } from "../random.js";
 import { checkFences, checkFollowed, checkGrants, describeRange, type Grant, type State } from "../sdk/checkers.js";
+import { checkJobs, jobQueue, type Success } from "../sdk/job-checker.js";
 import { dataPrefix, hostPrefix, programs } from "../sdk/programs.js";
 import type { Site } from "./site.js";
 import type { Timeline } from "./timeline.js";
@@ -21,7 +22,18 @@ interface Holder {
   readonly held: Held;
 }
 
-const roles = ["locker", "locker", "candidate", "candidate", "announcer", "follower", "writer"] as const;
+const roles = [
+  "locker",
+  "locker",
+  "candidate",
+  "candidate",
+  "announcer",
+  "follower",
+  "writer",
+  "producer",
+  "worker",
+  "worker",
+] as const;
 /** Virtual time in which every contender must have held once after the last fault. */
 const progressMs = 90_000;
 
@@ -37,6 +49,8 @@ export class Recipes {
   readonly #random: SimRandom;
   readonly #holders: Holder[] = [];
   readonly #followed: string[] = [];
+  readonly #enqueued: string[] = [];
+  readonly #successes: Success[] = [];
 
   constructor(site: Site, random: SimRandom) {
     this.#site = site;
@@ -65,6 +79,8 @@ export class Recipes {
           this.#granted({ client, held, grant: { queue, key, revision: held.revision, applied } });
         },
         followed: (state) => this.#followed.push(state),
+        enqueued: (id) => this.#enqueued.push(id),
+        succeeded: (success) => this.#successes.push(success),
         suffered: (what, sinceMs) => {
           if (sinceMs >= this.healthySinceMs) site.report(`${name}, with a healthy majority: ${what}`);
         },
@@ -91,6 +107,9 @@ export class Recipes {
       site.report(`${starved()?.name} did not hold again after the faults`);
     if (!(await site.until(progressMs, () => this.announced !== undefined)))
       site.report("the announcer's key is missing");
+    for (const { name, process } of this.clients) if (name.startsWith("producer")) process.kill();
+    if (!(await site.until(progressMs, () => this.#tickets === 0)))
+      site.report(`${this.#tickets} jobs were not done after the faults`);
     for (const { name, process } of this.clients) if (!name.startsWith("follower")) process.kill();
     await site.sleep(1000);
     const timelines = site.timelines.map(statesOf);
@@ -102,8 +121,15 @@ export class Recipes {
     site.report(
       checkGrants(timelines, grants) ??
         checkFences(timelines, grants) ??
+        checkJobs(timelines, this.#enqueued, this.#successes) ??
         checkFollowed(timelines, dataPrefix, this.#followed),
     );
+  }
+
+  /** The jobs that wait or run. */
+  get #tickets(): number | undefined {
+    const model = this.#site.timeline?.model;
+    return model?.range({ key: `${jobQueue}/delayed/`, rangeEnd: `${jobQueue}/ready0` }, model.revision).length;
   }
 
   /** Unless an operator interfered, the holder before must know by now that it no longer holds. */

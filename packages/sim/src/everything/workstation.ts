@@ -48,8 +48,8 @@ export class Tool {
 
   client(network: ClientNetwork, options: Partial<EtcdClientOptions> = { credentials: rootCredentials }): EtcdClient {
     const { credentials, timeoutMs } = options;
-    const { now, setTimer } = this.env.clock;
-    const clock = { now, setTimer, random: () => this.#random.fraction() };
+    const { now, setTimer, wallTime } = this.env.clock;
+    const clock = { now, setTimer, wallTime, random: () => this.#random.fraction() };
     return new EtcdClient({
       transport: new SimTransport(this.process, this.#random, network),
       clock,

@@ -6,6 +6,7 @@
 export interface StoredKey {
   readonly value: string;
   readonly createRevision: number;
+  readonly version: number;
 }
 
 export type State = ReadonlyMap<string, StoredKey>;

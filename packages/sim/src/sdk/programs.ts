@@ -1,8 +1,9 @@
 /** Programs that use the SDK's recipes as its guide shows them. They run for ever; any error that escapes is a violation. */
 
-import { type Etcd, type Held, isEtcdError, op, toText } from "@etcd-ts/client";
+import { type Etcd, type Held, isConcurrencyError, isEtcdError, type Job, json, op, toText } from "@etcd-ts/client";
 import type { SimRandom } from "../random.js";
 import { describeValues, fencedKey } from "./checkers.js";
+import { jobQueue, type Success } from "./job-checker.js";
 
 export const dataPrefix = "data/";
 export const hostPrefix = "hosts/";
@@ -14,13 +15,17 @@ export interface ProgramContext {
   readonly ttl: number;
   granted(queue: string, key: string, held: Held): void;
   followed(state: string): void;
+  enqueued(id: string): void;
+  succeeded(success: Success): void;
   /** Something that a healthy majority must never cause has happened to what began at `sinceMs`. */
   suffered(what: string, sinceMs: number): void;
 }
 
 export type Program = (context: ProgramContext) => Promise<unknown>;
 
-export const programs: Readonly<Record<"locker" | "candidate" | "announcer" | "follower" | "writer", Program>> = {
+type Role = "locker" | "candidate" | "announcer" | "follower" | "writer" | "producer" | "worker";
+
+export const programs: Readonly<Record<Role, Program>> = {
   async locker(context) {
     for (;;) {
       await using lock = await context.etcd.lock("lock", { ttl: context.ttl });
@@ -56,6 +61,34 @@ export const programs: Readonly<Record<"locker" | "candidate" | "announcer" | "f
       await etcd.client.sleep(random.exponential(300));
     }
   },
+
+  /** The value of a job is the number of attempts that fail. Jobs come in bursts, so that workers compete for them. */
+  async producer({ etcd, random, enqueued }) {
+    const queue = etcd.queue(jobQueue, json<number>());
+    for (;;) {
+      for (let left = random.pick([1, 1, 5]); left > 0; left--) {
+        const options = { delayMs: random.pick([0, 0, 0, 2000]), timeoutMs: 1000 };
+        await queue.enqueue(random.pick([0, 0, 0, 0, 1, 1, 99]), options).then(enqueued, unlessEtcdError);
+      }
+      await etcd.client.sleep(random.exponential(4000));
+    }
+  },
+
+  /** Its handler ignores the signal, as a paused process does. */
+  worker({ etcd, random, ttl, succeeded }) {
+    const planned = new Error("the job fails");
+    const handler = async ({ id, value, attempt, fence }: Job<number>): Promise<void> => {
+      await etcd.client.sleep(random.exponential(700));
+      if (attempt <= value) throw planned;
+      succeeded({ id, claimedAt: Number(fence.targetUnion?.value) });
+    };
+    return new Promise((_, reject) => {
+      const onError = (error: unknown): void => {
+        if (error !== planned && !isEtcdError(error) && !/workers were lost/.test(String(error))) reject(error);
+      };
+      etcd.queue(jobQueue, json<number>()).work(handler, { ttl, concurrency: 2, backoffMs: [0, 500], onError });
+    });
+  },
 };
 
 /** Writes under the fence for a while. Some holders ignore the signal, as a paused process does. */
@@ -66,7 +99,11 @@ async function work({ etcd, random, granted, suffered }: ProgramContext, queue: 
   const isCareless = random.chance(0.5);
   for (let steps = random.pick([1, 1, 3, 12]); steps > 0 && (isCareless || held.isHeld()); steps--) {
     const write = op.put(fencedKey(queue), `${held.revision} ${key}`);
-    await etcd.commit({ if: [held.fence], then: [write] }, { timeoutMs: 1000 }).catch(unlessEtcdError);
+    const [wait, { fence }] = [{ timeoutMs: 1000 }, held];
+    const commit = random.chance(0.5)
+      ? etcd.commit({ if: [fence], then: [write] }, wait)
+      : etcd.commit({ then: [write] }, { ...wait, fence });
+    await commit.catch((error: unknown) => isConcurrencyError(error) || unlessEtcdError(error));
     await etcd.client.sleep(random.exponential(400));
   }
   if (!held.isHeld()) suffered(`${key} was lost: ${held.signal.reason}`, sinceMs);

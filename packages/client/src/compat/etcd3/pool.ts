@@ -85,6 +85,7 @@ export class ConnectionPool implements ICallable {
       clock: nodeClock,
       timeoutMs: undefined,
       attemptsMax,
+      retryWrites: false,
       token: undefined,
       authenticate: options.auth === undefined ? undefined : () => this.#authenticate(),
     });
@@ -122,7 +123,7 @@ export class ConnectionPool implements ICallable {
     return this.#exec({ isRepeatable: repeatable.has(method) }, service, method, params, options);
   }
 
-  /** @internal The same pool, for a caller who knows that repeating its calls does no harm. */
+  /** The same pool, for a caller who knows that repeating its calls does no harm. */
   get repeating(): ICallable {
     return {
       exec: (...call) => this.#exec({ isRepeatable: true }, ...call),

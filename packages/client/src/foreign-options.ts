@@ -1,30 +1,20 @@
 /**
- * Options that other libraries have and this one lacks. Releases have ignored them, so refusing them would stop programs that
- * run. Each gets one process warning instead, which names the right form and never shows the value.
+ * Options that other libraries have and this one lacks. Ignoring one would overwrite a key or leave it without an expiry, so each is
+ * a `TypeError` that names our form and never shows the value.
  */
 
 import { type Advice, is, isEntry, isLock, type Rules } from "./options.js";
 
-/** The subjects that were warned of. They come from the tables of rules, so their number is limited. */
-const warned: Set<string> = new Set();
-
-export function warnOnce(subject: string, advice: string): void {
-  if (warned.has(subject)) return;
-  warned.add(subject);
-  process.emitWarning(`${subject}; ${advice}`, "EtcdIgnoredOptionWarning");
-}
-
 /**
- * Rules that warn of the names, which are separated by spaces. Nothing is lost, and nothing is said, if one of the options in
- * `unless` is given too, or if the name is a field of an object that the SDK has returned.
+ * Rules that refuse the names, which are separated by spaces. A name passes if one of the options in `unless` is given too, or if
+ * it is a field of an object that the SDK has returned.
  */
-export function ignored(names: string, advice: string, unless: readonly string[] = []): Rules {
+export function foreign(names: string, advice: string, unless: readonly string[] = []): Rules {
   const ruleOf =
     (name: string): Advice =>
-    (value, options, method) => {
+    (value, options) => {
       const isCovered = unless.some((other) => isGiven(other, options[other])) || isReturnedField(name, options);
-      if (asksForSomething(name, value) && !isCovered) warnOnce(`${method} ignores the option "${name}"`, advice);
-      return undefined;
+      return asksForSomething(name, value) && !isCovered ? advice : undefined;
     };
   return Object.fromEntries(names.split(" ").map((name) => [name, ruleOf(name)]));
 }
@@ -49,23 +39,22 @@ function isReturnedField(name: string, options: object): boolean {
 }
 
 /** Deno KV's `list` takes its options after a selector. An index or an array comes from a call such as `map(count)`. */
-export function warnOfSecondArgument(method: string, argument: unknown): void {
+export function refuseSecondArgument(method: string, argument: unknown): void {
   if (!is.object.accepts(argument) || Array.isArray(argument) || Object.keys(argument as object).length === 0) return;
-  warnOnce(`${method} ignores its second argument`, "give all options in the first");
+  throw new TypeError(`${method} takes no second argument; give all options in the first`);
 }
 
 /**
  * Deno KV's `check` takes an entry that was read. Here an entry passes for a condition because it has a `key`, and the server
- * then tests whether that key, without the keyspace's prefix, is absent.
+ * would test whether that key, without the keyspace's prefix, is absent.
  */
-export function warnOfEntriesAsConditions(conditions: readonly object[]): void {
+export function refuseEntriesAsConditions(conditions: readonly object[]): void {
   for (const condition of conditions) {
     if ("targetUnion" in condition) continue;
     const field = ["revision", "modRevision", "versionstamp"].find((name) => name in condition);
     if (field === undefined) continue;
-    warnOnce(
-      `a transaction takes only the key of an entry that is given as a condition, not its ${field}`,
-      "use a keyspace's compare.revision(key, revision), or compare.modRevision",
+    throw new TypeError(
+      `an entry with a ${field} is not a condition; use a keyspace's compare.revision(key, revision), or compare.modRevision`,
     );
   }
 }
@@ -82,12 +71,13 @@ export const otherExpiryNames: string =
 /** Names for a TTL with its unit. */
 export const otherTtlNames = "ttlMs ttlMillis ttlSec ttlSecs ttlSeconds";
 
-/** Refuses a TTL under a name with its unit and warns of other names for an expiry, unless the write expires anyway. */
+/** Refuses other names for an expiry, unless the write expires anyway. */
 export function otherTtlRules(advice: string): Rules {
-  const refuse: Advice = (value, { ttl, lease }) => (value && !ttl && !lease ? advice : undefined);
   return {
-    ...ignored(otherExpiryNames, advice, ["ttl", "lease"]),
-    ...Object.fromEntries(otherTtlNames.split(" ").map((name) => [name, refuse])),
+    ...foreign(`${otherExpiryNames} ${otherTtlNames}`, advice, ["ttl", "lease"]),
+    ...foreign("KEEPTTL keepTtl keepTTL", 'use update, which keeps the expiry, or pass the entry\'s "lease"', [
+      "lease",
+    ]),
   };
 }
 
@@ -95,9 +85,9 @@ export function otherTtlRules(advice: string): Rules {
 export function otherConditionRules(advice: Readonly<Record<"absent" | "exists" | "unchanged", string>>): Rules {
   const unless = ["ifRevision"];
   return {
-    ...ignored("NX nx ifNotExists ifAbsent onlyIfNew ifNoneMatch", advice.absent, unless),
-    ...ignored("XX xx ifExists", advice.exists, unless),
-    ...ignored(
+    ...foreign("NX nx ifNotExists ifAbsent onlyIfNew ifNoneMatch", advice.absent, unless),
+    ...foreign("XX xx ifExists", advice.exists, unless),
+    ...foreign(
       "cas previousSeq versionstamp ifMatch ifVersion prevIndex prevValue condition",
       advice.unchanged,
       unless,

@@ -1,41 +1,41 @@
-import { expect, it, vi } from "vitest";
-import { connect, Etcd, EtcdClient, json, singleConnection } from "../index.js";
+import { expect, it } from "vitest";
+import { connect, Etcd, EtcdClient, json, singleConnection } from "./index.js";
 
-/** The warnings of a program that makes the call twice. Every request fails, which shows that its arguments were accepted. */
-async function warningsOf(call) {
+/** The messages of the call's TypeErrors. Every request fails, which shows that its arguments were accepted. */
+async function refusalsOf(call) {
   const transport = singleConnection({
     open(_path, _options, receiver) {
       return { sendLast: () => queueMicrotask(() => receiver.onEnd({ code: 3, message: "sent" })), cancel() {} };
     },
   });
   await using etcd = new Etcd(new EtcdClient({ transport }));
-  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  for (const _ of [1, 2]) {
-    const result = call({ etcd, keys: etcd.keyspace("k/"), connect, json });
-    if (result instanceof Promise) await expect(result).rejects.toThrow("sent");
+  try {
+    await call({ etcd, keys: etcd.keyspace("k/"), connect, json });
+  } catch (error) {
+    if (error instanceof TypeError) return [error.message];
+    expect(error.message).toBe("sent");
   }
-  return warn.mock.calls.map(([message]) => message);
+  return [];
 }
 
-// These come first, because a process gets each warning only once.
 it.each([
   ({ keys }) => keys.put("a", "v", { EX: 5, ttl: 5, NX: true, ifRevision: 0 }),
   ({ keys }) => keys.put("a", "v", { EX: 0, NX: false, expireIn: null, requestId: 1 }),
   ({ keys }) => keys.op.put("a", "v", { EX: 5, ttl: 5 }),
   ({ keys }) => keys.put("a", "v", { expireIn: 5, lease: 5n }),
-  ({ keys }) => keys.list({ startKeys: 1, cursor: "a", entries: [] }).next(),
+  ({ keys }) => keys.list({ cursor: "a", entries: [] }).next(),
   ({ keys }) => Promise.all([{}].map(keys.count, keys)),
   ({ etcd }) => etcd.lock("l", { ttlMs: 5000, ttl: 5 }),
   ({ etcd, keys }) => etcd.commit({ if: [keys.compare.absent("a"), { key: Uint8Array.of(1) }], checks: [1] }),
   ({ etcd, keys }) => etcd.commit({ if: [{ ...keys.compare.revision("a", 5), revision: 5 }] }),
   ({ etcd }) => etcd.commit({}, { when: new Date(), check: true }),
   ({ connect }) => connect("127.0.0.1:1", { endpoints: ["127.0.0.1:1"], keyPrefix: "a/", namespace: "a/" }),
-])("a call that loses nothing gets no warning: %s", async (call) => {
-  expect(await warningsOf(call)).toEqual([]);
+])("a call that loses nothing is not refused: %s", async (call) => {
+  expect(await refusalsOf(call)).toEqual([]);
 });
 
 it.each([
-  [/^put ignores the option "expireIn"; use "ttl", in seconds$/, ({ keys }) => keys.put("a", "v", { expireIn: 5000 })],
+  [/^put has no option "expireIn"; use "ttl", in seconds$/, ({ keys }) => keys.put("a", "v", { expireIn: 5000 })],
   [/"EX".*"ttl"/, ({ keys }) => keys.put("a", "v", { EX: 5 })],
   [/"expiration".*"ttl"/, ({ keys }) => keys.update("a", () => "v", { expiration: { type: "EX", value: 5 } })],
   [/"PX".*"ttl"/, ({ keys }) => keys.op.put("a", "v", { PX: 5 })],
@@ -47,9 +47,12 @@ it.each([
   [/"XX".*compare.exists/, ({ keys }) => keys.put("a", "v", { XX: true, ttl: 5 })],
   [/"cas".*"ifRevision"/, ({ keys }) => keys.put("a", "v", { cas: 0 })],
   [/"previousSeq".*"ifRevision"/, ({ keys }) => keys.delete("a", { previousSeq: 7 })],
-  [/not its revision.*compare.revision/, ({ etcd }) => etcd.commit({ if: [{ key: "a", value: "v", revision: 5 }] })],
-  [/not its modRevision/, ({ etcd }) => etcd.client.kv.txn({ compare: [{ key: Uint8Array.of(1), modRevision: 5 }] })],
-  [/not its versionstamp/, ({ etcd }) => etcd.commit({ if: [{ key: "a", versionstamp: null }] })],
+  [
+    /revision is not a condition.*compare.revision/,
+    ({ etcd }) => etcd.commit({ if: [{ key: "a", value: "v", revision: 5 }] }),
+  ],
+  [/modRevision is not a/, ({ etcd }) => etcd.client.kv.txn({ compare: [{ key: Uint8Array.of(1), modRevision: 5 }] })],
+  [/versionstamp is not a/, ({ etcd }) => etcd.commit({ if: [{ key: "a", versionstamp: null }] })],
   [/"check".*"if"/, ({ etcd, keys }) => etcd.commit({ check: [keys.compare.absent("a")], then: [] })],
   [/"when".*"if"/, ({ etcd, keys }) => etcd.commit({ when: [keys.compare.absent("a")], then: [] })],
   [/"pageSize".*"limit"/, ({ keys }) => keys.page({ pageSize: 20 })],
@@ -75,14 +78,29 @@ it.each([
   [/^(?!.*secret).*"auth".*credentials/, ({ connect }) => connect("127.0.0.1:1", { auth: { password: "secret" } })],
   [/"hosts".*connect\(endpoints, options\)/, ({ connect }) => connect(undefined, { hosts: "127.0.0.1:1" })],
   [/array as its second/, ({ connect }) => connect("127.0.0.1:1", ["127.0.0.1:2"])],
+  [/"keyPrefix".*first argument/, ({ etcd, json }) => etcd.keyspace("", json(), { keyPrefix: "a/" })],
+  [/"keyPrefix".*"namespace"/, ({ keys }) => keys.delete("a", { keyPrefix: "a/" })],
+  [/"KEEPTTL".*update/, ({ keys }) => keys.put("a", "v", { KEEPTTL: true })],
+  [/"lock".*as the options/, ({ keys }) => keys.put("a", "v", { lock: {} })],
+  [/"NX".*compare.absent/, ({ etcd, keys }) => etcd.commit({ then: [keys.op.put("a", "v")] }, { NX: true })],
+  [/undefined.*\?\? 0/, ({ keys }) => keys.put("a", "v", { ifRevision: undefined })],
+  [/undefined.*\?\? 0/, ({ keys }) => keys.delete("a", { ifRevision: undefined })],
+  [/"ifRevision".*compare.revision/, ({ keys }) => keys.op.put("a", "v", { ifRevision: undefined })],
+  [/"ifRevision"/, ({ etcd }) => etcd.client.kv.put("a", "v", { ifRevision: undefined })],
+  [/always adds one/, ({ etcd }) => etcd.counter("a").increment(5)],
+  [/"ttl".*etcd.counter/, ({ etcd }) => etcd.counter("a").increment({ ttl: 5 })],
+  [/"delay".*"delayMs"/, ({ etcd }) => etcd.queue("q").enqueue("a", { delay: 5 })],
+  [/delayMs.*between 0/, ({ etcd }) => etcd.queue("q").op.enqueue("a", { delayMs: 1 / 0 })],
+  [/"attempts".*"backoffMs"/, ({ etcd }) => etcd.queue("q").work(() => {}, { attempts: 5 })],
+  [/concurrency.*positive/, ({ etcd }) => etcd.queue("q").work(() => {}, { concurrency: 0 })],
   [/third argument/, ({ connect }) => connect("127.0.0.1:1", undefined, { namespace: "a/" })],
-])("a call goes on with one warning: %s", async (warning, call) => {
-  expect(await warningsOf(call)).toEqual([expect.stringMatching(warning)]);
+])("a call is refused before anything is sent: %s", async (message, call) => {
+  expect(await refusalsOf(call)).toEqual([expect.stringMatching(message)]);
 });
 
 it.each([{ order: "asc" }, { order: "desc", reverse: true }, { sortBy: "key" }])(
-  "%j gets its order, and no warning",
+  "%j gets its order",
   async (options) => {
-    expect(await warningsOf(({ keys }) => keys.page(options))).toEqual([]);
+    expect(await refusalsOf(({ keys }) => keys.page(options))).toEqual([]);
   },
 );

@@ -1,0 +1,43 @@
+/** Turns the result of an `update`'s callback into the bytes that are written. */
+
+import { isUtf8 } from "node:buffer";
+import { toBytes, toText } from "../keys.js";
+import { type Codec, isJson, isPlain, withoutMark } from "./codec.js";
+import { JsonEdit } from "./json-edit.js";
+
+/** How one value is written. Both functions throw for a value that is refused. */
+export interface Encoding {
+  encode(value: unknown): Uint8Array;
+  /** Gets the bytes, and what they are read as. */
+  verify?(bytes: Uint8Array, read: unknown): Promise<void>;
+}
+
+/** The encoding of a value that replaces `stored`, which was read as `value`. Call it before the callback can change that. */
+export function editOf(codec: Codec<unknown, unknown>, stored: Uint8Array, value: unknown): Encoding {
+  const whole: Encoding = { encode: (next) => codec.encode(next) };
+  if (!isJson(codec) && (typeof value !== "string" || !isPlain(codec))) return whole;
+  if (!isUtf8(stored)) return { encode: (next) => withoutReplacements(codec.encode(next)) };
+  if (!isJson(codec)) return whole;
+  const document = toText(stored);
+  if (isPlain(codec) ? JSON.stringify(value) === document : !isValidJson(document)) return whole;
+  const edit = new JsonEdit(document, value);
+  return {
+    encode: (next) => toBytes(edit.apply(next)),
+    verify: (bytes, read) => edit.verify(withoutMark(toText(bytes)), read, (probe) => codec.decode(toBytes(probe))),
+  };
+}
+
+function withoutReplacements(bytes: Uint8Array): Uint8Array {
+  if (!toText(bytes).includes("\ufffd")) return bytes;
+  throw new TypeError("the stored value is not UTF-8, and its invalid bytes would be replaced; use the codec bytes");
+}
+
+/** A codec may write with `json` and still read an older format. */
+function isValidJson(document: string): boolean {
+  try {
+    JSON.parse(withoutMark(document));
+    return true;
+  } catch {
+    return false;
+  }
+}
