@@ -4,6 +4,7 @@
  *     node build/bench/recipes.js [--server "node bin/etcd"] [--only counter|queue] [--runs 5] [--backlog 100000] [--check]
  */
 
+import { setMaxListeners } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -99,6 +100,7 @@ async function drain(clients: readonly Etcd[], backlog: number): Promise<Measure
     await etcd.commit({ then: range(jobsPerCommit).map((n) => queue.op.enqueue({ to: `user-${n}@example.org` })) });
   }
   const closing = new AbortController();
+  setMaxListeners(0, closing.signal);
   let done = 0;
   const handler = (): void => {
     if (++done === jobCount) closing.abort();

@@ -68,6 +68,9 @@ export default {
       group("A first cluster", operations.slice(0, 6), { collapsed: false }),
       group("Operations", operations.slice(6), { link: "/operations/README.md" }),
       group("Incidents", pagesIn("incidents"), { link: "/incidents/README.md" }),
+      group("The SDK", read("guides/sdk.md").match(/(?<=\]\(\.\.\/)sdk\/[\w-]+\.md(?=\))/g), {
+        link: "/guides/sdk.md",
+      }),
       group("Guides", pagesIn("guides")),
       group("Reference", pagesIn("reference")),
       { text: "Internals", link: "/internals/README.md", collapsed: true, items: subjectsIn("internals") },

@@ -1,6 +1,6 @@
 /** A keyspace's everyday calls, against our member and Go etcd. */
 
-import { bytes, compare, connect, InvalidCursorError, json, op } from "@etcd-ts/client";
+import { compare, connect, InvalidCursorError, json, op } from "@etcd-ts/client";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { subject } from "../../harness/contract/client-servers.js";
 import { CuttableProxy } from "../../harness/network/proxy.js";
@@ -238,12 +238,10 @@ describe(`a keyspace with ${subject.name}`, () => {
     expect((await keys.put("b", 1, { lease: parsed[0].lease })).lease).toBe(written.lease);
   });
 
-  it("resolves an update that returns nothing with the stored value", async () => {
+  it("resolves an update that returns nothing with undefined, and writes nothing", async () => {
     await keys.put("a", { n: 1 });
-    expect((await keys.update("a", (value) => void value.n++)).value).toEqual({ n: 1 });
-    const raw = etcd.keyspace("raw/", bytes);
-    await raw.put("a", Uint8Array.of(0xff, 0));
-    expect((await raw.update("a", (value) => void value.fill(7))).value).toEqual(Uint8Array.of(0xff, 0));
+    expect(await keys.update("a", (value) => void value.n++)).toBeUndefined();
+    expect((await keys.get("a")).value).toEqual({ n: 1 });
   });
 
   it("keeps the last valid value through a reconnection, but not through a deletion", async () => {

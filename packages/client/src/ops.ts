@@ -34,7 +34,6 @@ import {
   checkOptions,
   exceptFor,
   is,
-  isEntry,
   isLock,
   oneOf,
   type Rule,
@@ -177,7 +176,6 @@ export const putRules: Rules = {
   ...deleteRules,
   ...otherTtlRules(expiryAdvice),
   ttl: expiryAdvice,
-  revision: exceptFor([isLock, isEntry], noRevision),
 };
 
 /** A list of objects that have this field. It catches the promise of a call given in place of an operation. */

@@ -41,7 +41,7 @@ function optionsOfLock(lock: Readonly<Record<string | symbol, unknown>>): object
   return { ...lock, signal, fence, revision: revision === own ? undefined : revision, [lockRevision]: null };
 }
 
-/** Whether the options are an entry. A program passes one for its `lease`, as the types allow. */
+/** Whether the options are an entry. A read takes its `revision`. */
 export function isEntry(options: object): boolean {
   return "key" in options && "value" in options && "lease" in options;
 }

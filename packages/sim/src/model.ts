@@ -291,7 +291,7 @@ export class StateModel {
     this.#leases.get(request.lease)?.keys.add(key);
     this.#add({
       key,
-      value: textOf(request.value),
+      value: request.ignoreValue ? (before?.value ?? "") : textOf(request.value),
       createRevision: before?.createRevision ?? this.#nextRevision,
       modRevision: this.#nextRevision,
       version: (before?.version ?? 0) + 1,

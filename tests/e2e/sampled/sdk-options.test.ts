@@ -306,7 +306,7 @@ const returned = {
     asLock,
   ],
   announcement: [() => other.announce("here", "v", { ttl: 600 }), refused("deleteAll")],
-  entry: [() => other.keyspace("k/").put("a", "1", { lease }), { ...asOfOld, ...leased }],
+  entry: [() => other.keyspace("k/").put("a", "1", { lease }), asOfOld],
   lease: [() => other.lease({ ttl: 900 }), { ...leased, ...refused("deleteAll commit commitWithRevision") }],
   "listed key": [() => first(other.keyspace("k/").list({ keysOnly: true })), asOfOld],
   page: [() => other.keyspace("k/").page(), asOfOld],
@@ -482,8 +482,8 @@ it.each([
   ["put", (entry) => keys.put("a", "v", entry)],
   ["update", (entry) => keys.update("a", () => "v", entry)],
   ["op.put", (entry) => etcd.commit(putA(entry))],
-])("%s takes an entry for its lease", async (_, write) => {
-  expect(await written(write(await keys.get("b")))).toBe(expiring.lease);
+])("%s refuses an entry, which would look like a condition", async (_, write) => {
+  await expect(async () => write(await keys.get("a"))).rejects.toThrow(/ifRevision|compare.revision/);
 });
 
 it("list and count read the current keys when a mutex is their options", async () => {

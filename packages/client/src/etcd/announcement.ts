@@ -42,16 +42,26 @@ export interface AnnounceOptions<T = string> extends HoldOptions, WriteOptions {
 const setRules: Rules = { ...callRules, ...fenceRules };
 const announceRules: Rules = { ...holdRules, ...fenceRules, codec: is.object };
 
-/** The announcements of each client, with their keys as latin1 strings. */
-const announced: WeakMap<EtcdClient, Map<object, string>> = new WeakMap();
+/** For each client, how many announcements it has of each key. The keys are latin1 strings. */
+const announced: WeakMap<EtcdClient, Map<string, number>> = new WeakMap();
 
 /** A put without a lease would detach the key from its announcement, and it would then never expire. */
 export function refuseAnnounced(client: EtcdClient, key: string): void {
-  const keys = announced.get(client);
-  if (keys === undefined || keys.size === 0 || ![...keys.values()].includes(latin1FromBytes(toBytes(key)))) return;
+  if (announced.get(client)?.has(latin1FromBytes(toBytes(key))) !== true) return;
   throw new TypeError(
     `${JSON.stringify(key)} is announced, and a put would make it permanent; use the announcement's set`,
   );
+}
+
+function recordUntil(over: AbortSignal, client: EtcdClient, key: string): void {
+  const name = latin1FromBytes(toBytes(key));
+  const counts = announced.get(client) ?? new Map<string, number>();
+  announced.set(client, counts.set(name, (counts.get(name) ?? 0) + 1));
+  over.addEventListener("abort", () => {
+    const count = (counts.get(name) ?? 0) - 1;
+    if (count > 0) counts.set(name, count);
+    else counts.delete(name);
+  });
 }
 
 /** Resolves when the key exists. */
@@ -119,9 +129,7 @@ class Announcer<T> implements Announcement<T> {
     const written = await boundedInScope(client, options, ({ signal }) =>
       persistently(client, signal, () => this.#put(signal, options.fence), mayPass),
     );
-    const keys = announced.get(client) ?? new Map<object, string>();
-    announced.set(client, keys.set(this, latin1FromBytes(toBytes(this.#key))));
-    this.#over.signal.addEventListener("abort", () => keys.delete(this));
+    recordUntil(this.#over.signal, client, this.#key);
     this.#running = this.#maintain(written);
     scope?.addEventListener("abort", () => this.#over.abort(), { signal: this.#over.signal });
   }

@@ -1,5 +1,6 @@
 /** A counter is a key without a value whose version is the count. An increment is a put, so it cannot conflict. */
 
+import { emptyBytes } from "@etcd-ts/api";
 import type { TxnResponse } from "@etcd-ts/api/etcdserverpb";
 import type { KeyValue } from "@etcd-ts/api/mvccpb";
 import { bounded } from "../bounds.js";
@@ -9,7 +10,8 @@ import { ConcurrencyError } from "../concurrency/errors.js";
 import { readPairs } from "../concurrency/queue.js";
 import type { WriteOptions } from "../fence.js";
 import { foreign, otherTtlRules } from "../foreign-options.js";
-import { compare, type ExpiringOp, fenceRules, op, type Txn } from "../ops.js";
+import { toBytes } from "../keys.js";
+import { compare, type ExpiringOp, fenceRules, type Op, op, type Txn } from "../ops.js";
 import { callRules, check, checkOptions, is, type Rules } from "../options.js";
 import { beforeWrite, wholeCall } from "../whole-call.js";
 import { expiringTxn } from "./expiry.js";
@@ -44,22 +46,17 @@ const roundsMax = 100;
 /** A count that any number of clients can raise at once; made by `Etcd.counter`. */
 export class Counter {
   readonly #client: EtcdClient;
-  readonly #key: string;
+  readonly #name: string;
+  readonly #key: Uint8Array;
   readonly #ttl: number | undefined;
-  /** Adds one to a counter that exists, and otherwise reads the key. */
-  readonly #add: Txn;
 
   constructor(client: EtcdClient, given: string, options: CounterOptions) {
     const key = check("the key", given, is.name);
     const { ttl } = checkOptions("counter", options, counterRules);
     this.#client = client;
-    this.#key = key;
+    this.#name = key;
+    this.#key = toBytes(key);
     this.#ttl = ttl;
-    this.#add = {
-      compare: [compare.value(key, "=", ""), ...(ttl === undefined ? [] : [compare.lease(key, "!=", 0n)])],
-      success: [op.put(key, "", { ignoreLease: true, prevKv: true })],
-      failure: [op.get(key)],
-    };
   }
 
   /** Adds one, at most once, and resolves with the new count. */
@@ -67,7 +64,8 @@ export class Counter {
     check("the argument of increment, which always adds one,", options, is.object);
     const checked = checkOptions("increment", options, writeRules);
     if (this.#ttl !== undefined) return this.#incrementInWindow(checked);
-    return this.#countOf(await this.#client.kv.txn(this.#start(undefined), checked)) as number;
+    const txn = this.#add(op.txn(this.#start(undefined, op.get(this.#key))));
+    return this.#countOf(await this.#client.kv.txn(txn, checked)) as number;
   }
 
   /** The count. It is 0 before the first increment, and after the window has ended. */
@@ -81,7 +79,7 @@ export class Counter {
   /** Deletes the key, so that the count is 0 and the next increment starts a new window. */
   async reset(options: WriteOptions = {}): Promise<void> {
     const key = this.#key;
-    const txn = { compare: [compare.value(key, "=", "")], success: [op.delete(key)], failure: [op.get(key)] };
+    const txn = { compare: [compare.value(key, "=", emptyBytes)], success: [op.delete(key)], failure: [op.get(key)] };
     this.#refuseData(readBy(await this.#client.kv.txn(txn, checkOptions("reset", options, writeRules))));
   }
 
@@ -95,7 +93,7 @@ export class Counter {
     const starts = starting.get(client) ?? new Map<string, Promise<unknown>>();
     starting.set(client, starts);
     for (let round = 0; round < roundsMax; round++) {
-      const other = starts.get(this.#key);
+      const other = starts.get(this.#name);
       if (other !== undefined) {
         const wait = { signal: call.signal, timeoutMs: call.timeoutMs ?? client.timeoutMs };
         await beforeWrite(
@@ -103,25 +101,45 @@ export class Counter {
           call,
         );
       }
-      const added = await client.kv.txn(this.#add, { ...call, fence });
+      const added = await client.kv.txn(this.#add(op.get(this.#key)), { ...call, fence });
       const count = this.#countOf(added);
       if (count !== undefined) return count;
-      if (starts.has(this.#key)) continue;
-      const start = expiringTxn(client, this.#start(readBy(added)), { ...call, fence });
-      const end = (): boolean => starts.delete(this.#key);
-      starts.set(this.#key, start.then(end, end));
+      if (starts.has(this.#name)) continue;
+      const start = expiringTxn(client, this.#start(readBy(added), op.txn(this.#add(op.get(this.#key)))), {
+        ...call,
+        fence,
+      });
+      const end = (): boolean => starts.delete(this.#name);
+      starts.set(this.#name, start.then(end, end));
       const first = this.#countOf((await start).response);
       if (first !== undefined) return first;
     }
-    throw new ConcurrencyError("updateConflict", JSON.stringify(this.#key));
+    throw new ConcurrencyError("updateConflict", JSON.stringify(this.#name));
   }
 
-  /** Creates the counter, or gives one that has no lease its window. If another client has been faster, it adds one. */
-  #start(seen: KeyValue | undefined): Txn {
-    const put: ExpiringOp = { ...op.put(this.#key, "", { prevKv: true }), ...(this.#ttl && { ttl: this.#ttl }) };
+  /** Adds one to a counter that exists, with its window if it needs one. */
+  #add(otherwise: Op): Txn {
+    const key = this.#key;
+    return {
+      compare: [
+        compare.value(key, "=", emptyBytes),
+        ...(this.#ttl === undefined ? [] : [compare.lease(key, "!=", 0n)]),
+      ],
+      success: [op.put(key, emptyBytes, { ignoreLease: true, prevKv: true })],
+      failure: [otherwise],
+    };
+  }
+
+  /** Creates the counter, or gives one that has no lease its window, unless another client has been faster. */
+  #start(seen: KeyValue | undefined, otherwise: Op): Txn {
+    const put: ExpiringOp = {
+      ...op.put(this.#key, emptyBytes, { prevKv: true }),
+      ...(this.#ttl && { ttl: this.#ttl }),
+    };
     const unchanged = compare.createRevision(this.#key, "=", seen?.createRevision ?? 0);
-    const unleased = seen === undefined ? [] : [compare.value(this.#key, "=", ""), compare.lease(this.#key, "=", 0n)];
-    return { compare: [unchanged, ...unleased], success: [put], failure: [op.txn(this.#add)] };
+    const unleased =
+      seen === undefined ? [] : [compare.value(this.#key, "=", emptyBytes), compare.lease(this.#key, "=", 0n)];
+    return { compare: [unchanged, ...unleased], success: [put], failure: [otherwise] };
   }
 
   /** Undefined if the transaction has not counted. */
@@ -136,7 +154,7 @@ export class Counter {
   #refuseData(kv: KeyValue | undefined): void {
     if (kv === undefined || kv.value.length === 0) return;
     throw new TypeError(
-      `${JSON.stringify(this.#key)} holds a value, so it is not a counter; give the counter another key`,
+      `${JSON.stringify(this.#name)} holds a value, so it is not a counter; give the counter another key`,
     );
   }
 }

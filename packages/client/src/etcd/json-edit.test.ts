@@ -95,6 +95,10 @@ it.each([
   expect(items.map(({ id, by = "" }) => id + by).join(" ")).toBe(expected);
 });
 
+class Money {
+  add() {}
+}
+
 const sorted = json(z.array(n).transform((all) => all.toSorted()));
 const renamed = json(z.object({ a_b: n }).transform(({ a_b }) => ({ aB: a_b })));
 
@@ -130,6 +134,12 @@ it.each([
   ["too large", json(), `{"id":${a}}`, ({ id }) => ({ id: id + 5000 })],
   ["too large", json(), `{"a":${a},"b":${b}}`, (ids) => ({ ...ids, c: ids.a })],
   ['"s" is a Set', json(z.object({ s: z.any() })), '{"s":1}', () => ({ s: new Set() })],
+  [
+    "without public fields",
+    json(z.object({ m: n.transform(() => new Money()) })),
+    '{"m":1}',
+    () => ({ m: new Money() }),
+  ],
   ["expected number", json(z.object({ n })), '{"n":1}', () => ({ n: "2" })],
   ["not UTF-8", text, Uint8Array.of(0xff), (value) => `${value}!`],
   ["not UTF-8", json(), Uint8Array.of(91, 34, 0xff, 34, 93), (all) => [...all, 1]],

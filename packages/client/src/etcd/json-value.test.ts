@@ -1,6 +1,13 @@
 import { expect, it } from "vitest";
 import { toJson } from "./json-value.js";
 
+class Money {
+  #cents = 1;
+  get cents() {
+    return this.#cents;
+  }
+}
+
 const loop = { a: {} };
 loop.a.b = loop;
 
@@ -20,6 +27,7 @@ it.each([
   [{ r: /x/ }, '"r" is a RegExp'],
   [{ b: new Uint8Array(1) }, '"b" is a Uint8Array'],
   [{ a: { toJSON: () => Number.NaN } }, '"a" is NaN'],
+  [{ m: new Money() }, '"m" is an instance of Money without public fields'],
   [loop, '"a.b" is a circular reference'],
 ])("refuses what JSON would change, case %#", (value, message) => {
   expect(() => toJson(value)).toThrow(message);

@@ -26,6 +26,14 @@ export function tagOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice("[object ".length, -1);
 }
 
+/** Whether it is an instance of a class with methods or getters, and shows no fields. */
+export function hasOnlyPrivateState(value: unknown): boolean {
+  if (tagOf(value) !== "Object") return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (prototype === null || Object.getPrototypeOf(prototype) === null) return false;
+  return Object.keys(value as object).length === 0 && Object.getOwnPropertyNames(prototype).length > 1;
+}
+
 export function describePath(path: Path): string {
   return path.length === 0 ? "the value" : `the field ${JSON.stringify(path.join("."))}`;
 }
@@ -55,6 +63,7 @@ function lossOf(value: unknown, parents: ReadonlySet<unknown>): string | undefin
   if (typeof value === "number") return Number.isFinite(value) ? undefined : String(value);
   if (typeof value !== "object") return `a ${typeof value}`;
   if (parents.has(value)) return "a circular reference";
+  if (hasOnlyPrivateState(value)) return `an instance of ${value.constructor?.name} without public fields`;
   const tag = tagOf(value);
   return tag === "Object" || tag === "Array" ? undefined : `${/^[AEIO]/.test(tag) ? "an" : "a"} ${tag}`;
 }

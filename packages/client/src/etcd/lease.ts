@@ -13,7 +13,7 @@ import { endSession, handleOf, leaseHandle, type ReleaseOptions, releaseOnce } f
 export interface Lease extends AsyncDisposable {
   /** The `lease` of the entries that are written with it. */
   readonly id: bigint;
-  /** Equals `id`. A write whose options are this object therefore gets the lease, as it gets that of an entry. */
+  /** Equals `id`. A write whose options are this object therefore gets the lease. */
   readonly lease: bigint;
   /** Aborted when the lease or its keys may be gone; not by `release`. A revocation or a restore is noticed at the next renewal. */
   readonly signal: AbortSignal;

@@ -1,6 +1,6 @@
 /** A record of a value as it was, for a callback that may change it in place. */
 
-import { jsonForm, tagOf } from "./json-value.js";
+import { hasOnlyPrivateState, jsonForm, tagOf } from "./json-value.js";
 
 export interface Snapshot {
   /** The value itself, which may have changed since. */
@@ -19,7 +19,8 @@ export function snapshotOf(value: unknown, parents: Set<unknown> = new Set()): S
   const form = jsonForm(value);
   const tag = tagOf(form);
   const isIterable = typeof form === "object" && form !== null && Symbol.iterator in form;
-  if ((tag !== "Object" && !isIterable) || parents.has(form)) return { value, kind: "leaf", form, members: noMembers };
+  if ((tag !== "Object" && !isIterable) || hasOnlyPrivateState(form) || parents.has(form))
+    return { value, kind: "leaf", form, members: noMembers };
   const entries: [string | number, unknown][] =
     tag === "Object"
       ? Object.entries(form as object).filter(([, field]) => field !== undefined)

@@ -52,6 +52,8 @@ export async function startEtcd(options: EmbedOptions, startOptions: StartOption
 
 export interface OwnedEtcd {
   readonly etcd: EmbeddedEtcd;
+  /** Makes a client that outlives the member. */
+  connect(endpoints: readonly string[]): EtcdConnection;
   /** Gives `work` a client within the process that needs no permissions. */
   asOwner<T>(work: (owner: EtcdClient) => Promise<T>): Promise<T>;
 }
@@ -87,7 +89,7 @@ export async function startOwnedEtcd(options: EmbedOptions, startOptions: StartO
       etcd.member.retries.forgetChosenKeys();
     },
   };
-  return { etcd: embedded, asOwner };
+  return { etcd: embedded, connect, asOwner };
 }
 
 /** Tries the next choice when a port is in use. Ports are bound before any data are written. */

@@ -1,8 +1,7 @@
 /** The member of `etcdForTests`, with the failures that a test can cause. Its clients reach it through a relay. */
 
-import { connect, type Etcd as EtcdConnection } from "@etcd-ts/client";
 import { Relay } from "../platform/network/relay.js";
-import { type EmbedOptions, type OwnedEtcd, startOwnedEtcd, unlessEnded } from "./embedded.js";
+import { type EmbeddedEtcd, type EmbedOptions, type OwnedEtcd, startOwnedEtcd, unlessEnded } from "./embedded.js";
 
 /** A lock, a term, a lease, an announcement, a job or a worker of the SDK has its lease under this key. */
 const leaseHandle = Symbol.for("etcd-ts.leaseHandle");
@@ -16,7 +15,7 @@ interface LeaseHandle {
 const addressFlags = ["listen-client-urls", "advertise-client-urls", "data-dir", "config-file"];
 
 export class TestServer {
-  readonly client: EtcdConnection;
+  readonly client: EmbeddedEtcd["client"];
   readonly endpoints: readonly string[];
   readonly #options: EmbedOptions;
   readonly #relay: Relay | undefined;
@@ -27,7 +26,7 @@ export class TestServer {
     this.#member = member;
     this.#relay = relay;
     this.endpoints = endpoints;
-    this.client = connect(endpoints);
+    this.client = member.connect(endpoints);
   }
 
   static async start(given: EmbedOptions): Promise<TestServer> {

@@ -212,12 +212,15 @@ class QueueWorker<T> implements Worker {
     const busyNames = (): Set<string> =>
       new Set([...this.#running].flatMap(([{ ticket }, { held }]) => (held.signal.aborted ? [] : ticket.name)));
     const candidates = await this.#backlog.next(this.#candidateCount, { lease: lease.id, busyNames }, call);
+    if (call.signal.aborted) return;
     if (candidates.length === 0) {
       await this.#backlog.wait(call);
       // An interrupted watch returns at once, and many idle workers wake for the same job.
       return client.sleep(client.clock.random() * wakeJitterMs, call.signal);
     }
-    const response = await client.kv.txn(claimFirst(layout, candidates, lease.id), call).catch((error: unknown) => {
+    // A `close` waits for this claim and its job. Giving the claim up would count as the loss of a worker.
+    const claiming = { ...call, signal: lease.signal };
+    const response = await client.kv.txn(claimFirst(layout, candidates, lease.id), claiming).catch((error: unknown) => {
       if (!isEtcdError(error) || error.reason !== "tooManyOps" || candidates.length === 1) throw error;
       this.#candidatesMax = this.#candidateCount = Math.ceil(candidates.length / 2);
     });
