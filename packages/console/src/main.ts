@@ -7,6 +7,7 @@ import { type Console, ConsoleContext } from "./context.js";
 import { Api } from "./gateway/api.js";
 import { Gateway } from "./gateway/gateway.js";
 import { StreamSlots } from "./gateway/stream-slots.js";
+import { ignoreRepeatedInput } from "./parts/repeated-input.js";
 import { Whereabouts } from "./place.js";
 import { Preferences } from "./preferences.js";
 import { Session } from "./session.js";
@@ -28,6 +29,8 @@ const console: Console = {
   drafts: new Map(),
   outcomes: new Cell<readonly ActionOutcome[]>([]),
 };
+ignoreRepeatedInput();
+addEventListener("hashchange", () => void session.checkAccess());
 addEventListener("beforeunload", (event) => {
   if (console.drafts.size > 0) event.preventDefault();
 });

@@ -1,7 +1,7 @@
-/** Who uses the page. It also drives the polling of the cluster's health, which depends on that. */
+/** Who uses the page, and with which rights; both are kept current. It also drives the polling of the cluster's health, which depends on that. */
 
 import { isCurrent } from "@etcd-ts/api";
-import { allRights, type Rights, rightsOf } from "./access/rights.js";
+import { allRights, type Rights, readAuthStatus, rightsOf } from "./access/rights.js";
 import { Cell } from "./basics/cell.js";
 import { pause } from "./basics/pause.js";
 import { Health } from "./cluster/health.js";
@@ -12,6 +12,8 @@ import { Code, isCode, messageOf } from "./gateway/gateway.js";
 export type SignedOutReason =
   /** A user was signed in, and the member has rejected the token. */
   | "expired"
+  /** A user or role has changed, which ends all tokens of the kind JWT. */
+  | "outdated"
   /** The gateway refuses the client certificate, so nobody can sign in. */
   | "commonName";
 
@@ -26,17 +28,26 @@ export type Access =
 const pollIntervalMs = 2000;
 /** While something is wrong, the user is waiting for a change. */
 const outagePollIntervalMs = 750;
+/** Reading the state of authentication goes through the Raft log, so it is done less often. */
+const accessIntervalMs = 5000;
 
 export class Session {
   readonly access: Cell<Access> = new Cell<Access>({ kind: "unknown" });
   readonly rights: Cell<Rights> = new Cell(allRights);
   readonly health: Health;
   readonly #api: Api;
+  /** Of the users and roles from which `rights` were read; undefined if the member does not tell. */
+  #authRevision: string | undefined;
+  #checkedAt = 0;
+  #isChecking = false;
 
   constructor(api: Api) {
     this.#api = api;
     this.health = new Health(api);
-    api.gateway.onTokenRefused = () => this.#signedOut("expired");
+    api.gateway.onAccessRefused = (refusal) => {
+      if (refusal !== "notPermitted" && api.gateway.token !== undefined) this.#signedOut(refusal);
+      else if (this.access.value.kind === "signed-in") void this.checkAccess();
+    };
   }
 
   /** Polls while the tab is visible. */
@@ -52,10 +63,38 @@ export class Session {
 
   /** Never rejects. */
   refresh(): Promise<void> {
+    if (performance.now() - this.#checkedAt > accessIntervalMs) void this.checkAccess();
     return this.health.poll(async () => {
       if (this.#mayAccessChange()) await this.#findAccess();
       return this.access.value.kind !== "signed-out";
     });
+  }
+
+  /** Notices what others have changed: the user's rights, or that authentication was disabled. Never rejects. */
+  async checkAccess(): Promise<void> {
+    const access = this.access.value;
+    if (this.#isChecking) return;
+    this.#isChecking = true;
+    try {
+      if (access.kind === "signed-out") await this.#findAccess();
+      else if (access.kind === "signed-in" && !this.#api.isLeaderless) await this.#readRights(access);
+    } catch {
+      // The header shows an outage, and the member enforces the rights whatever the page believes.
+    } finally {
+      this.#isChecking = false;
+      this.#checkedAt = performance.now();
+    }
+  }
+
+  async #readRights(access: Extract<Access, { kind: "signed-in" }>): Promise<void> {
+    const { isEnabled, revision } = await readAuthStatus(this.#api);
+    if (!isEnabled) return this.access.value === access ? this.authChanged() : undefined;
+    if (revision !== undefined && revision === this.#authRevision) return;
+    const rights = await rightsOf(this.#api, access.user);
+    if (this.access.value !== access) return;
+    this.#authRevision = revision;
+    // Every view reads again when the rights change.
+    if (JSON.stringify(rights) !== JSON.stringify(this.rights.value)) this.rights.value = rights;
   }
 
   #mayAccessChange(): boolean {
@@ -68,19 +107,27 @@ export class Session {
   async #findAccess(): Promise<void> {
     const request = { key: btoa("\0"), count_only: true, serializable: true };
     const options = { timeoutMs: 5000 };
+    const before = this.access.value;
+    let found: Access = { kind: "open" };
     try {
       // A quarantined member refuses all reads, but still gives its status.
       await this.#api.gateway.call("kv/range", request, options).catch((error: unknown) => {
         if (!isCode(error, Code.dataLoss)) throw error;
         return this.#api.gateway.call("maintenance/status", {}, options);
       });
-      this.access.value = { kind: "open" };
     } catch (error) {
       if (isCode(error, Code.unavailable)) throw error;
       const needsToken = /user name is empty|invalid auth token/.test(messageOf(error));
-      if (causeOf(error) === "commonName") this.access.value = { kind: "signed-out", reason: "commonName" };
-      else this.access.value = { kind: needsToken ? "signed-out" : "open" };
+      const earlier = before.kind === "signed-out" && before.reason !== "commonName" ? before.reason : undefined;
+      if (causeOf(error) === "commonName") found = { kind: "signed-out", reason: "commonName" };
+      else if (needsToken) found = { kind: "signed-out", reason: earlier };
+      // Any other refusal does not show that authentication has been disabled.
+      else if (before.kind === "signed-out" && before.reason !== "commonName") return;
     }
+    // The user may have signed in meanwhile.
+    if (this.#api.gateway.token !== undefined) return;
+    if (found.kind === "open") this.rights.value = allRights;
+    this.access.value = found;
   }
 
   /** Throws when the member rejects the name and password. */
@@ -88,7 +135,11 @@ export class Session {
     const request = { name, password };
     const response = await this.#api.call<WithHeader & { readonly token?: string }>("auth/authenticate", request);
     this.#api.gateway.token = response.token;
-    this.rights.value = await rightsOf(this.#api, name);
+    this.#authRevision = undefined;
+    this.rights.value = await rightsOf(this.#api, name).catch((error: unknown) => {
+      this.#api.gateway.token = undefined;
+      throw error;
+    });
     this.access.value = { kind: "signed-in", user: name };
     await this.refresh();
   }
@@ -97,7 +148,6 @@ export class Session {
   async authChanged(): Promise<void> {
     this.#api.gateway.token = undefined;
     await this.#findAccess();
-    this.rights.value = allRights;
     this.health.forget();
     await this.refresh();
   }

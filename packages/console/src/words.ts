@@ -52,6 +52,7 @@ const table = {
     "The change may have been applied, or may still be. Check the current state before you rely on it.",
     "该更改可能已经生效，也可能稍后生效。请先确认当前状态。",
   ),
+  acceptLoss: both("I accept this", "我接受这一后果"),
   working: both("Working…", "处理中…"),
 
   // Signing in.
@@ -61,7 +62,16 @@ const table = {
     "This cluster requires authentication. You stay signed in until you close or reload this page.",
     "该集群启用了身份验证。关闭或刷新本页后需要重新登录。",
   ),
-  signInAgain: both("Your session has expired. Sign in again to continue.", "登录已过期，请重新登录后继续。"),
+  signInAgain: both(
+    {
+      expired: "Your session has expired. Sign in again to continue.",
+      outdated: "A user or role has changed, which ends all sessions on this cluster. Sign in again to continue.",
+    },
+    {
+      expired: "登录已过期，请重新登录后继续。",
+      outdated: "用户或角色已变更，该集群的所有登录随之失效。请重新登录后继续。",
+    },
+  ),
   user: both("User", "用户名"),
   password: both("Password", "密码"),
 
@@ -101,6 +111,7 @@ const table = {
     (_, shown, searched, total) => `已搜索 ${searched} / ${total} 个键，找到 ${shown} 个`,
   ),
   searchFull: both("There are more matches; refine the search.", "结果太多，请输入更长的内容。"),
+  searchNotLive: both("Not live: there have been writes since.", "非实时：此后有过写入。"),
   hasLease: both("Expires with its lease", "随租约到期"),
   changedSinceOpened: both("Modified since you opened this page", "打开本页后有过写入"),
 
@@ -148,6 +159,13 @@ const table = {
     (count: number, shown: string) => (count === 1 ? "1 key deleted." : `${shown} keys deleted.`),
     (_, shown) => `已删除 ${shown} 个键。`,
   ),
+  restNotDeleted: both("The deletion stopped before the end.", "删除中途停止。"),
+  undoHow: both(
+    (revision: string) =>
+      `To undo this before the next compaction, restore revision ${revision}. Keys with a lease are not restored.`,
+    (revision) => `下一次压缩之前，恢复到修订版本 ${revision} 即可撤销。带租约的键不会恢复。`,
+  ),
+  openRevision: both("Open that revision", "打开该修订版本"),
   stoppedByWrites: both(
     "Another client has written to the remaining keys since they were counted, so they were not deleted. Close this dialog and try again.",
     "清点之后有人写入了其余的键，因此已停止。请关闭后重新清点。",
@@ -191,6 +209,11 @@ const table = {
   openFolder: both("Open the folder", "打开同名目录"),
   noSuchKey: both("This key does not exist.", "该键现在不存在。"),
   noSuchKeyThen: both("This key did not exist at that revision.", "该键当时不存在。"),
+  keyNotLive: both(
+    "Not live: the watch on this key was interrupted, and is being resumed.",
+    "非实时：对该键的监听已中断，正在恢复。",
+  ),
+  keyWritten: both("Saved.", "已写入。"),
   putBack: both("Restore…", "恢复该键…"),
   writtenAt: both("Modified at revision", "写入修订版本"),
   createdAt: both("Created at revision", "创建修订版本"),
@@ -246,6 +269,8 @@ const table = {
     "This member records no times: it is Go etcd or an older release.",
     "该成员不记录时间：它是 Go 版 etcd 或较早的版本。",
   ),
+  previousUnknown: both("The previous version has been compacted or is not loaded.", "上一个版本已被压缩或尚未加载。"),
+  restoreDeleted: both("Restore the deleted value…", "恢复被删除的值…"),
   restore: both("Restore this…", "恢复此版本…"),
 
   // A value.
@@ -289,10 +314,7 @@ const table = {
   write: both("Write", "写入"),
   editFurther: both("Continue editing", "继续编辑"),
   controlEnter: both("Ctrl+Enter", "Ctrl+Enter"),
-  deletedMeanwhile: both(
-    "Not written: another client has deleted the key. Write again to create it.",
-    "未写入：期间有人删除了该键。再次写入将重新创建它。",
-  ),
+  deletedMeanwhile: both("Not written: another client has deleted the key.", "未写入：期间有人删除了该键。"),
   formatJson: both("Format", "格式化"),
   minifyJson: both("Minify", "压缩为一行"),
   safeToRetry: both(
@@ -316,6 +338,14 @@ const table = {
     (count: number, shown: string) =>
       count === 1 ? "1 change so far" : `${count === 0 ? "No" : shown} changes so far`,
     (_, shown) => `已收到 ${shown} 次变更`,
+  ),
+  livePaused: both(
+    (count: number) => `Paused. Newer changes that are not shown: ${count}.`,
+    (count) => `已暂停，有 ${count} 次较新的变更未显示。`,
+  ),
+  liveKeepsOnly: both(
+    (count: number) => `Only the latest ${count} changes are listed.`,
+    (count) => `仅列出最近的 ${count} 次变更。`,
   ),
   waitingForChanges: both("Puts and deletes appear here as they happen.", "从现在起，所有写入和删除都会显示在这里。"),
   missedChanges: both(
@@ -452,12 +482,43 @@ const table = {
       `之后集群有 ${voters} 个投票成员，${failures === 0 ? "任何一个都不能停止" : `最多可容忍 ${failures} 个停止`}。`,
   ),
   addMember: both("Add a member", "添加成员"),
-  addEffect: both(
-    (members: number) =>
-      `Registers member number ${members}; you start it afterwards. A learner does not vote, so it cannot affect quorum while it catches up.`,
-    (members) =>
-      `为第 ${members} 个成员登记名额，随后由你启动它。learner 会先追赶数据、没有投票权，因此不会影响其他成员。`,
+  addLearnerEffect: both(
+    "Registers a learner; you start it afterwards. It does not vote, so it cannot affect quorum while it catches up.",
+    "登记一个 learner，随后由你启动它。它没有投票权，追赶数据期间不会影响法定人数。",
   ),
+  addVoterEffect: both(
+    "Registers a voter, which counts towards the quorum before you have started it.",
+    "登记一个投票成员，它在启动之前就计入法定人数。",
+  ),
+  addLosesQuorum: both(
+    "All writes stop until the new member runs, and it cannot be removed before then. To avoid that, add it as a learner and promote it.",
+    "新成员运行之前，所有写入都会停止，且无法将其移除。先作为 learner 添加再提升，即可避免。",
+  ),
+  removeLosesQuorum: both(
+    "Too few of the remaining voters are running, so all writes stop.",
+    "其余投票成员中运行的太少，所有写入都会停止。",
+  ),
+  removeServingMember: both(
+    "This member serves this page, which stops working. Continue in another member's console.",
+    "本页由该成员提供，移除后将无法使用。请转到其他成员的控制台。",
+  ),
+  removeProxiedMember: both(
+    "This member serves this page, which goes on only if etcd console has another member in its --endpoints.",
+    "本页的请求由该成员处理。只有 etcd console 的 --endpoints 中还有其他成员，本页才能继续使用。",
+  ),
+  nameTaken: both(
+    (name: string) => `A member is already named ${name}.`,
+    (name) => `已有名为 ${name} 的成员。`,
+  ),
+  urlTaken: both(
+    (url: string) => `${url} is in use. Enter another client URL.`,
+    (url) => `${url} 已被使用，请输入其他客户端地址。`,
+  ),
+  badMemberUrl: both(
+    "A URL has a scheme, a host and a port, as in http://10.0.0.4:2380.",
+    "地址由协议、主机和端口组成，例如 http://10.0.0.4:2380。",
+  ),
+  clientAddress: both("Client URL", "客户端地址"),
   memberName: both("Name", "名称"),
   peerAddress: both("Peer URL", "供其他成员连接的地址"),
   asLearner: both(
@@ -466,8 +527,8 @@ const table = {
   ),
   startMember: both("Now start it", "现在启动它"),
   startMemberHow: both(
-    "On its machine, with an empty data directory and the certificates that your members use:",
-    "在目标机器上以空数据目录启动，并使用与其他成员相同的证书设置：",
+    "Run this on its machine, with an empty data directory. Set any variables in it, and add the other flags that your members have, such as --client-cert-auth.",
+    "在目标机器上以空数据目录运行。请设置其中的变量，并加上其他成员使用的参数，例如 --client-cert-auth。",
   ),
 
   // Users and roles.
@@ -493,6 +554,29 @@ const table = {
     "停用后，能连到成员的人都可以读取和修改一切。用户和角色会保留。",
   ),
   rootPassword: both("Password for the new user root", "为即将创建的 root 用户设置密码"),
+  rootPasswordReplaced: both(
+    "The console cannot tell whether root has a password, so it sets this one. If clients use root's password, enter that.",
+    "控制台无法得知 root 是否有密码，因此会改设为此密码。若有客户端在使用 root 的密码，请输入原密码。",
+  ),
+  repeatPassword: both("Repeat it", "再输入一次"),
+  passwordsDiffer: both("The two passwords differ.", "两次输入的密码不同。"),
+  keepRoot: both("Leave root as it is", "保持 root 不变"),
+  lockoutRisk: both(
+    "If root has no password, or you do not know it, you cannot sign in as root to undo this.",
+    "如果 root 没有密码或你不知道密码，将无法以 root 登录来撤销此操作。",
+  ),
+  authOnCertificate: both(
+    "If the members require client certificates, the console then needs one without a common name.",
+    "如果成员要求客户端证书，此后控制台需要不带通用名称的证书。",
+  ),
+  ownRootLost: both(
+    "You are signed in as this user, and can then no longer manage users or the cluster.",
+    "你正以该用户登录，此后将无法管理用户和集群。",
+  ),
+  ownUserLost: both(
+    "You are signed in as this user, and cannot sign in as it again.",
+    "你正以该用户登录，此后将无法再以它登录。",
+  ),
   users: both("Users", "用户"),
   rolesOfUser: both("Roles", "角色"),
   addUser: both("Add a user", "添加用户"),
@@ -542,6 +626,16 @@ const table = {
     (role: string) => `Delete the role ${role}`,
     (role) => `删除角色 ${role}`,
   ),
+  rightLost: both(
+    (right: string, keys: string) =>
+      `This replaces the role's permission for ${keys}, and takes away its right to ${right}. To keep that, choose “read and write”.`,
+    (right, keys) => `这会替换该角色对 ${keys} 的现有权限，并收回${right}权限。如需保留，请选择“读写”。`,
+  ),
+  roleChanged: both("Another client has changed this role.", "其他客户端已修改该角色。"),
+  mayAffectUnlisted: both(
+    (count: number) => `The ${count} users that are not listed may have this role.`,
+    (count) => `未列出的 ${count} 个用户也可能拥有该角色。`,
+  ),
   affected: both(
     (users: string) => (users === "" ? "No user has this role." : `This applies at once to: ${users}.`),
     (users) => (users === "" ? "目前没有用户拥有该角色。" : `将立即影响：${users}。`),
@@ -549,6 +643,13 @@ const table = {
 
   // Leases, and what is held with them.
   leases: both("Leases", "租约"),
+  findLease: both("Find by ID or key", "按 ID 或键查找"),
+  noMatch: both("Nothing matches.", "没有匹配项。"),
+  leasesHeld: both("Not live while the pointer is on Revoke.", "指针位于“终止”上时暂停更新。"),
+  leaseSearchPartial: both(
+    (count: string) => `Beyond the first ${count} leases, only IDs and the beginnings of keys are found.`,
+    (count) => `前 ${count} 个租约之外，只能按 ID 或键的开头查找。`,
+  ),
   noLeases: both("There are no leases.", "目前没有租约。"),
   leasesAre: both(
     "When a lease expires, its keys are deleted. Clients keep leases alive to register services and to hold locks.",

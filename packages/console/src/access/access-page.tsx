@@ -4,9 +4,9 @@ import type { JSX } from "preact";
 import { useCell } from "../basics/cell.js";
 import { useConsole, useWords } from "../context.js";
 import { Failure } from "../parts/notice.js";
-import { useRequest } from "../parts/use-request.js";
+import { usePolled } from "../parts/use-polled.js";
 import { AuthSwitch } from "./auth-switch.js";
-import { readDirectory } from "./directory.js";
+import { type Directory, readDirectory } from "./directory.js";
 import { RangeList } from "./range-list.js";
 import { RolesTable } from "./roles-table.js";
 import { UsersTable } from "./users-table.js";
@@ -26,11 +26,16 @@ export function AccessPage(): JSX.Element {
 function Everybody(): JSX.Element {
   const words = useWords();
   const { api } = useConsole();
-  const { value: directory, error, again } = useRequest((signal) => readDirectory(api, signal), [api]);
-  if (error !== undefined) return <Failure error={error} retry={again} />;
-  if (directory === undefined) return <p class="quiet-text">{words.loading}</p>;
+  const {
+    value: directory,
+    error,
+    again,
+  } = usePolled<Directory>((before, signal) => readDirectory(api, before, signal), { pauseMs: 3000 }, [api]);
+  const failure = error !== undefined && <Failure error={error} retry={again} />;
+  if (directory === undefined) return failure || <p class="quiet-text">{words.loading}</p>;
   return (
     <>
+      {failure}
       <AuthSwitch directory={directory} />
       <UsersTable directory={directory} onChanged={again} />
       <RolesTable directory={directory} onChanged={again} />

@@ -2,6 +2,7 @@
 
 import { allKeys, covers, intersect, type KeyRange, mergeRanges } from "../basics/ranges.js";
 import type { Api, WithHeader } from "../gateway/api.js";
+import { Code, isCode } from "../gateway/gateway.js";
 
 export interface Rights {
   /** Merged. */
@@ -29,6 +30,32 @@ interface WirePermission {
 export function readPermission({ permType = "READ", key = "", range_end: end = "" }: WirePermission): Permission {
   const start = atob(key);
   return { type: permType, range: { start: start === "" ? "\0" : start, end: atob(end) } };
+}
+
+export interface AuthStatus {
+  readonly isEnabled: boolean;
+  /** It changes with every user and role. Undefined where only root may read it, as in etcd 3.5. */
+  readonly revision: string | undefined;
+}
+
+export async function readAuthStatus(api: Api, signal?: AbortSignal): Promise<AuthStatus> {
+  try {
+    type WireStatus = WithHeader & { readonly enabled?: boolean; readonly authRevision?: string };
+    const { enabled, authRevision } = await api.call<WireStatus>("auth/status", {}, signal);
+    return { isEnabled: enabled === true, revision: authRevision };
+  } catch (error) {
+    if (!isCode(error, Code.permissionDenied)) throw error;
+    return { isEnabled: true, revision: undefined };
+  }
+}
+
+/** A grant replaces the role's permission for the same range. Returns the right that the role would lose by that. */
+export function rightLostBy(grant: Permission, held: readonly Permission[]): "READ" | "WRITE" | undefined {
+  if (grant.type === "READWRITE") return undefined;
+  const { start, end } = grant.range;
+  const isReplaced = held.some(({ type, range }) => range.start === start && range.end === end && type !== grant.type);
+  if (!isReplaced) return undefined;
+  return grant.type === "READ" ? "WRITE" : "READ";
 }
 
 export async function rolesOf(api: Api, user: string): Promise<readonly string[]> {

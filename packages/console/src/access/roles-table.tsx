@@ -2,15 +2,16 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { type ByteText, parseKey, prefixEnd } from "../basics/bytes.js";
+import { type ByteText, parseKey, prefixEnd, showKey } from "../basics/bytes.js";
 import type { KeyRange } from "../basics/ranges.js";
 import { useConsole, useWords } from "../context.js";
+import { notDone } from "../gateway/write-error.js";
 import { ActionDialog, textIn } from "../parts/action-dialog.js";
 import { Icon } from "../parts/icon.js";
 import type { Directory, Role } from "./directory.js";
 import { DirectorySection, type DirectoryTableProps } from "./directory-section.js";
 import { RangeName } from "./range-list.js";
-import type { Permission } from "./rights.js";
+import { type Permission, permissionsOf, rightLostBy } from "./rights.js";
 
 type Task =
   | { readonly kind: "add" }
@@ -124,7 +125,7 @@ function TaskDialog({ task, directory, onClose }: TaskDialogProps): JSX.Element 
           <p>
             {words.permissionKinds[permission.type]} <RangeName range={permission.range} />
           </p>
-          <p>{words.affected(holdersOf(role, directory))}</p>
+          <Affected role={role} directory={directory} />
         </ActionDialog>
       );
     }
@@ -137,7 +138,14 @@ function TaskDialog({ task, directory, onClose }: TaskDialogProps): JSX.Element 
           act={() => call("auth/role/delete", { role: task.role.name })}
           onClose={onClose}
         >
-          <p>{words.affected(holdersOf(task.role, directory))}</p>
+          <ul class="ranges">
+            {task.role.permissions.map(({ type, range }) => (
+              <li key={`${range.start}-${range.end}`}>
+                {words.permissionKinds[type]} <RangeName range={range} />
+              </li>
+            ))}
+          </ul>
+          <Affected role={task.role} directory={directory} />
         </ActionDialog>
       );
   }
@@ -152,26 +160,31 @@ interface PermitProps {
 function Permit({ role, directory, onClose }: PermitProps): JSX.Element {
   const words = useWords();
   const { api } = useConsole();
-  const act = async (form: FormData): Promise<void> => {
-    const key = parseKey(String(form.get("key")));
-    const isOneKey = form.get("scope") === "key";
+  const [type, setType] = useState<Permission["type"]>("READ");
+  const [isOneKey, setOneKey] = useState(false);
+  const [typed, setTyped] = useState("");
+  const [held, setHeld] = useState(role.permissions);
+  const key = parseKey(typed);
+  const grant = { type, range: rangeFor(key, isOneKey) };
+  const lost = rightLostBy(grant, held);
+  const act = async (): Promise<void> => {
     // An empty field means all keys, which is not what a user who chose one key wants.
-    if (isOneKey && key === "") throw new Error(words.enterKey);
-    const range = rangeFor(key, isOneKey);
-    await api.write("auth/role/grant", {
-      name: role.name,
-      perm: { permType: String(form.get("type")), ...wireRange(range) },
-    });
+    if (isOneKey && key === "") throw notDone(words.enterKey);
+    const now = await permissionsOf(api, role.name);
+    setHeld(now);
+    if (lost === undefined && rightLostBy(grant, now) !== undefined) throw notDone(words.roleChanged);
+    await api.write("auth/role/grant", { name: role.name, perm: { permType: type, ...wireRange(grant.range) } });
   };
+  const loss = lost && words.rightLost(words.permissionKinds[lost], showKey(key) || words.allKeys);
   return (
-    <ActionDialog title={words.permitTo(role.name)} confirm={words.permit} act={act} onClose={onClose}>
-      <p>{words.affected(holdersOf(role, directory))}</p>
+    <ActionDialog title={words.permitTo(role.name)} confirm={words.permit} {...{ loss, act, onClose }}>
+      <Affected role={role} directory={directory} />
       <label class="field">
         <span>{words.permissions}</span>
-        <select name="type">
-          {(["READ", "READWRITE", "WRITE"] as const).map((type) => (
-            <option key={type} value={type}>
-              {words.permissionKinds[type]}
+        <select value={type} onChange={({ currentTarget }) => setType(currentTarget.value as Permission["type"])}>
+          {(["READ", "READWRITE", "WRITE"] as const).map((each) => (
+            <option key={each} value={each}>
+              {words.permissionKinds[each]}
             </option>
           ))}
         </select>
@@ -179,17 +192,23 @@ function Permit({ role, directory, onClose }: PermitProps): JSX.Element {
       <fieldset class="ticks">
         <legend>{words.keys}</legend>
         <label class="tick">
-          <input type="radio" name="scope" value="prefix" defaultChecked />
+          <input type="radio" name="scope" checked={!isOneKey} onChange={() => setOneKey(false)} />
           {words.keysBeginningWith}
         </label>
         <label class="tick">
-          <input type="radio" name="scope" value="key" />
+          <input type="radio" name="scope" checked={isOneKey} onChange={() => setOneKey(true)} />
           {words.oneKey}
         </label>
       </fieldset>
       <label class="field">
         <span>{words.emptyForAll}</span>
-        <input name="key" class="mono" autocomplete="off" spellcheck={false} />
+        <input
+          class="mono"
+          value={typed}
+          autocomplete="off"
+          spellcheck={false}
+          onInput={({ currentTarget }) => setTyped(currentTarget.value)}
+        />
       </label>
     </ActionDialog>
   );
@@ -205,9 +224,13 @@ function wireRange({ start, end }: KeyRange): { readonly key: string; readonly r
   return { key: btoa(start), range_end: btoa(end) };
 }
 
-function holdersOf(role: Role, { users }: Directory): string {
-  return users
-    .filter(({ roles }) => roles.includes(role.name))
-    .map(({ name }) => name)
-    .join(", ");
+function Affected({ role, directory: { users, moreUsers } }: Omit<PermitProps, "onClose">): JSX.Element {
+  const words = useWords();
+  const holders = users.filter(({ roles }) => roles.includes(role.name)).map(({ name }) => name);
+  return (
+    <p>
+      {(holders.length > 0 || moreUsers === 0) && words.affected(holders.join(", "))}{" "}
+      {moreUsers > 0 && words.mayAffectUnlisted(moreUsers)}
+    </p>
+  );
 }

@@ -2,6 +2,7 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { useCell } from "../basics/cell.js";
 import { useConsole, useWords } from "../context.js";
 import { ActionDialog, textIn } from "../parts/action-dialog.js";
 import type { Directory, User } from "./directory.js";
@@ -101,19 +102,28 @@ function AddUser({ directory, onClose }: { readonly directory: Directory; readon
 function UserRoles({ directory, user, onClose }: UserTaskProps & { readonly directory: Directory }): JSX.Element {
   const words = useWords();
   const { api } = useConsole();
+  const isOwn = useIsSignedInAs(user);
+  const [keepsRoot, setKeepsRoot] = useState(true);
   const change = async (form: FormData): Promise<void> => {
     const wanted = form.getAll("role").map(String);
     for (const role of wanted) {
       if (!user.roles.includes(role)) await api.write("auth/user/grant", { user: user.name, role });
     }
-    for (const role of user.roles) {
+    // Without the root role, the user could revoke no further one.
+    for (const role of user.roles.toSorted((a, b) => Number(a === "root") - Number(b === "root"))) {
       if (!wanted.includes(role)) await api.write("auth/user/revoke", { name: user.name, role });
     }
   };
   return (
-    <ActionDialog title={words.rolesOf(user.name)} confirm={words.save} act={change} onClose={onClose}>
+    <ActionDialog
+      title={words.rolesOf(user.name)}
+      confirm={words.save}
+      loss={isOwn && !keepsRoot ? words.ownRootLost : undefined}
+      act={change}
+      onClose={onClose}
+    >
       <p>{words.rolesEffect}</p>
-      <RoleTicks directory={directory} ticked={user.roles} />
+      <RoleTicks directory={directory} ticked={user.roles} onRoot={setKeepsRoot} />
     </ActionDialog>
   );
 }
@@ -121,9 +131,11 @@ function UserRoles({ directory, user, onClose }: UserTaskProps & { readonly dire
 interface RoleTicksProps {
   readonly directory: Directory;
   readonly ticked: readonly string[];
+  /** Called when the root role is ticked or unticked. */
+  readonly onRoot?: (isTicked: boolean) => void;
 }
 
-function RoleTicks({ directory, ticked }: RoleTicksProps): JSX.Element | null {
+function RoleTicks({ directory, ticked, onRoot }: RoleTicksProps): JSX.Element | null {
   const words = useWords();
   const names = new Set([...ticked, ...directory.roles.map(({ name }) => name)]);
   if (names.size === 0) return null;
@@ -132,7 +144,13 @@ function RoleTicks({ directory, ticked }: RoleTicksProps): JSX.Element | null {
       <legend>{words.rolesOfUser}</legend>
       {[...names].map((name) => (
         <label key={name} class="tick">
-          <input type="checkbox" name="role" value={name} defaultChecked={ticked.includes(name)} />
+          <input
+            type="checkbox"
+            name="role"
+            value={name}
+            defaultChecked={ticked.includes(name)}
+            onChange={({ currentTarget }) => name === "root" && onRoot?.(currentTarget.checked)}
+          />
           {name}
         </label>
       ))}
@@ -164,8 +182,10 @@ function Password({ user, onClose }: UserTaskProps): JSX.Element {
 function DeleteUser({ user, onClose }: UserTaskProps): JSX.Element {
   const words = useWords();
   const { api } = useConsole();
+  const isOwn = useIsSignedInAs(user);
   return (
     <ActionDialog
+      loss={isOwn ? words.ownUserLost : undefined}
       title={words.deleteUser(user.name)}
       confirm={words.delete}
       isDangerous
@@ -177,4 +197,9 @@ function DeleteUser({ user, onClose }: UserTaskProps): JSX.Element {
       <p>{words.deleteUserEffect}</p>
     </ActionDialog>
   );
+}
+
+function useIsSignedInAs({ name }: User): boolean {
+  const access = useCell(useConsole().session.access);
+  return access.kind === "signed-in" && access.user === name;
 }

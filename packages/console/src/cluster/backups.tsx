@@ -5,7 +5,9 @@ import type { JSX } from "preact";
 import { useCell } from "../basics/cell.js";
 import { formatBytes, formatNumber, formatSeconds } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
+import { Notice } from "../parts/notice.js";
 import { Table } from "../parts/table.js";
+import { unknownBackups } from "./reported.js";
 
 export function Backups({ state }: { readonly state: ClusterState }): JSX.Element {
   const words = useWords();
@@ -16,14 +18,17 @@ export function Backups({ state }: { readonly state: ClusterState }): JSX.Elemen
   });
   // Only the leader runs the continuous backup.
   const active = all.filter(({ member, backup }) => backup.kind === "scheduled" || member.id === leaderOf(state));
+  const unknown = state.isProxied ? [] : unknownBackups(state);
   return (
     <section class="backups">
       <h2>{words.backups}</h2>
-      {active.length === 0 ? (
+      {unknown.length > 0 && <Notice kind="past">{words.backupsUnreported(unknown.map(nameOf).join(", "))}</Notice>}
+      {active.length === 0 && (unknown.length === 0 || all.length > 0) && (
         <p class="quiet-text">
           {state.isProxied ? words.backupsUnknown : all.length > 0 ? words.backupIdle : words.noBackups}
         </p>
-      ) : (
+      )}
+      {active.length > 0 && (
         <Table
           columns={[
             words.member,

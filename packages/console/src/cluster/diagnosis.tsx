@@ -20,6 +20,8 @@ import { CopyButton } from "../parts/copy-button.js";
 import type { Words } from "../words.js";
 import type { HealthState } from "./health.js";
 import { Disarm, useMayAdminister } from "./maintenance.js";
+import { servesTls } from "./member-list.js";
+import { reportedRevision } from "./reported.js";
 import { shellTools } from "./shell-tools.js";
 
 export interface Condition {
@@ -78,12 +80,12 @@ function Findings({
   readonly findings: readonly Finding[];
 }): JSX.Element {
   const words = useWords();
-  const { api, session } = useConsole();
+  const { session } = useConsole();
   const isAuthEnabled = useCell(session.access).kind !== "open";
   const urls = state.members.flatMap(({ clientUrls }) => clientUrls);
-  const mayUseTls = urls.length === 0 || urls.some((url) => url.startsWith("https:"));
+  const mayUseTls = urls.length === 0 || servesTls(state);
   const tools = shellTools({ isAuthEnabled, mayUseTls });
-  const context = { state, words, isAuthEnabled, tools, revision: useCell(api.position)?.revision ?? 0 };
+  const context = { state, words, isAuthEnabled, tools, revision: reportedRevision(state) };
   const remedies = findings.map((finding, index) => (hasRemedy(findings, index) ? remedyFor(finding, context) : []));
   const hasCommands = remedies.flat().some(({ commands }) => commands.length > 0);
   return (

@@ -6,7 +6,7 @@ import type { RequestOptions } from "../gateway/gateway.js";
 
 export { type ClusterMember, nameOf } from "@etcd-ts/api";
 
-interface WireMembers extends WithHeader {
+export interface WireMembers extends WithHeader {
   readonly members?: readonly {
     readonly ID?: string;
     readonly name?: string;
@@ -22,7 +22,7 @@ export async function readMembers(api: Api, options: RequestOptions): Promise<re
   return (response.members ?? []).map(readMember);
 }
 
-function readMember(member: NonNullable<WireMembers["members"]>[number]): ClusterMember {
+export function readMember(member: NonNullable<WireMembers["members"]>[number]): ClusterMember {
   return {
     id: member.ID ?? "0",
     name: member.name ?? "",
@@ -39,4 +39,8 @@ function readMember(member: NonNullable<WireMembers["members"]>[number]): Cluste
 export function consoleOf({ clientUrls }: ClusterMember): string | undefined {
   const url = clientUrls.find((each) => /^https?:\/\//.test(each));
   return url === undefined ? undefined : `${url.replace(/\/$/, "")}/console/`;
+}
+
+export function servesTls({ members }: { readonly members: readonly ClusterMember[] }): boolean {
+  return members.some(({ clientUrls }) => clientUrls.some((url) => /^(https|unixs):/.test(url)));
 }

@@ -25,8 +25,9 @@ interface WireStatus extends WithHeader {
 }
 
 export async function readStatus(api: Api, options: RequestOptions): Promise<MemberStatus> {
+  const sentAt = api.position.value;
   const status = await api.gateway.call<WireStatus>("maintenance/status", {}, options);
-  api.noteHeader(status.header);
+  api.noteHeader(status.header, sentAt);
   return {
     version: status.version ?? "",
     memberId: status.header?.member_id ?? "0",

@@ -12,7 +12,8 @@ import { Icon } from "../parts/icon.js";
 import { Table } from "../parts/table.js";
 import { addressOf } from "../place.js";
 import type { Words } from "../words.js";
-import { AddMember, MoveLeader, PromoteLearner, RemoveMember } from "./change-members.js";
+import { AddMember } from "./add-member.js";
+import { MoveLeader, PromoteLearner, RemoveMember } from "./change-members.js";
 import { useMayAdminister } from "./maintenance.js";
 import { consoleOf, nameOf } from "./member-list.js";
 

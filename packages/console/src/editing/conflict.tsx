@@ -7,7 +7,7 @@ import { useCell } from "../basics/cell.js";
 import { formatNumber } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
 import type { KeyValue } from "../gateway/api.js";
-import { Notice } from "../parts/notice.js";
+import { Outcome } from "../parts/outcome.js";
 import { DiffView } from "../values/diff-view.js";
 import { editableText } from "../values/text-edit.js";
 import { mergeEdits } from "./merge.js";
@@ -29,14 +29,14 @@ export function Conflict({ origin, theirs, mine, onMerge }: ConflictProps): JSX.
     const isText = [origin.value, mine, theirs.value].every((value) => editableText(value) !== undefined);
     return isText ? mergeEdits(origin.value, mine, theirs.value) : undefined;
   }, [origin, theirs, mine]);
-  if (theirs === undefined) return <Notice kind="past">{words.deletedMeanwhile}</Notice>;
+  if (theirs === undefined) return <Outcome kind="past">{words.deletedMeanwhile}</Outcome>;
   const revision = formatNumber(theirs.modRevision, language);
   return (
     <section class="conflict">
-      <Notice kind="past">
+      <Outcome kind="past" key={revision}>
         <p>{origin === undefined ? words.createdMeanwhile(revision) : words.changedMeanwhile(revision)}</p>
         {origin !== undefined && origin.lease !== theirs.lease && <p>{words.leaseChangedMeanwhile}</p>}
-      </Notice>
+      </Outcome>
       <h2>{words.theirChange}</h2>
       <DiffView before={origin?.value} after={theirs.value} />
       {merged !== undefined && merged !== mine && (

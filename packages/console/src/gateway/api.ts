@@ -96,7 +96,8 @@ export class Api {
   readonly gateway: Gateway;
   /** Undefined until the first response. */
   readonly position: Cell<Position | undefined> = new Cell<Position | undefined>(undefined);
-
+  /** Counts how often the cluster's data was replaced by older data. All that the page has read is then void. */
+  readonly generation: Cell<number> = new Cell(0);
   readonly slots: StreamSlots;
   /** While the member has no leader, ranges are serializable: they read its own data, which may be stale. */
   isLeaderless = false;
@@ -146,8 +147,11 @@ export class Api {
     return readRange(response);
   }
 
-  /** The revision never goes back, whichever response comes first. */
-  noteHeader(header: WireHeader | undefined): void {
+  /**
+   * The revision does not go back, whichever response comes first. The exception is a restore, which shows when a member
+   * reports a lower revision than `sentAt`, the position that it had reported before the request was sent.
+   */
+  noteHeader(header: WireHeader | undefined, sentAt?: Position): void {
     const known = this.position.value;
     const position = {
       revision: Number(header?.revision ?? 0),
@@ -156,7 +160,13 @@ export class Api {
       term: Number(header?.raft_term ?? 0),
     };
     // A header without a revision is that of a question about something else than keys.
-    if (position.revision > (known?.revision ?? 0)) this.position.value = position;
+    if (position.revision === 0) return;
+    const isRestored =
+      sentAt !== undefined &&
+      (position.clusterId !== sentAt.clusterId ||
+        (position.memberId === sentAt.memberId && position.revision < sentAt.revision));
+    if (isRestored || position.revision > (known?.revision ?? 0)) this.position.value = position;
+    if (isRestored) this.generation.value++;
   }
 
   async range(query: RangeQuery, signal?: AbortSignal): Promise<RangeResult> {

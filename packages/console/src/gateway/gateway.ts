@@ -39,6 +39,15 @@ export interface RequestOptions {
   readonly requiresLeader?: boolean;
 }
 
+export type AccessRefusal = "expired" | "outdated" | "notPermitted";
+
+/** They are told by their texts, because the refusal of a watch has no status code. */
+const accessRefusals: readonly (readonly [RegExp, AccessRefusal])[] = [
+  [/invalid auth token/, "expired"],
+  [/revision of auth store is old|auth: revision in header is old/, "outdated"],
+  [/permission denied|user name is empty/, "notPermitted"],
+];
+
 interface Failure {
   readonly code?: number;
   readonly grpc_code?: number;
@@ -54,8 +63,8 @@ export class Gateway {
   readonly #base: string;
   /** Undefined while nobody has signed in. */
   token: string | undefined;
-  /** Called when the member rejects the token. */
-  onTokenRefused: () => void = () => undefined;
+  /** Called when a refusal shows that the page is wrong about the user's access. */
+  onAccessRefused: (refusal: AccessRefusal) => void = () => undefined;
 
   /** `base` ends with `/v3/`. */
   constructor(base: string) {
@@ -82,6 +91,7 @@ export class Gateway {
    */
   async *stream<Result>(path: string, requests: readonly object[], options: RequestOptions): AsyncGenerator<Result> {
     const body = requests.map((request) => JSON.stringify(request)).join("\n");
+    const { token } = this;
     let rest = "";
     for await (const part of this.#exchange(path, body, { ...options, mayIdle: options.timeoutMs === undefined })) {
       const lines = part.split("\n");
@@ -90,7 +100,7 @@ export class Gateway {
       for (const line of lines) {
         if (line.trim() === "") continue;
         const { result, error } = JSON.parse(line) as { readonly result?: Result; readonly error?: Failure };
-        if (result === undefined) throw this.#failed(error ?? {}, 200);
+        if (result === undefined) throw this.#failed(error ?? {}, 200, token);
         yield result;
       }
     }
@@ -103,7 +113,8 @@ export class Gateway {
     { signal, timeoutMs = defaultTimeoutMs, requiresLeader, mayIdle }: RequestOptions & { readonly mayIdle?: boolean },
   ): AsyncGenerator<string> {
     const headers: Record<string, string> = { "content-type": "application/json" };
-    if (this.token !== undefined) headers["authorization"] = this.token;
+    const { token } = this;
+    if (token !== undefined) headers["authorization"] = token;
     if (requiresLeader) headers["grpc-metadata-hasleader"] = "true";
     const deadline = new Deadline(signal);
     try {
@@ -111,7 +122,7 @@ export class Gateway {
       const request = body === undefined ? {} : { method: "POST", body };
       const url = new URL(path, this.#base);
       const response = await fetch(url, { ...request, headers, signal: deadline.signal, cache: "no-store" });
-      if (!response.ok || response.body === null) throw this.#failed(await failureIn(response), response.status);
+      if (!response.ok || response.body === null) throw this.#failed(await failureIn(response), response.status, token);
       const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
       for (let part = await reader.read(); !part.done; part = await reader.read()) {
         deadline.set(mayIdle ? undefined : timeoutMs);
@@ -126,14 +137,19 @@ export class Gateway {
     }
   }
 
-  #failed(failure: Failure, status: number): GatewayError {
-    if (typeof failure.error === "object") return this.#failed(failure.error, status);
+  /** The error for a watch that the member has refused or canceled. `token` is the one that it was opened with. */
+  watchRefusal(message: string, token: string | undefined): GatewayError {
+    return this.#failed({ code: Code.permissionDenied, message }, 200, token);
+  }
+
+  #failed(failure: Failure, status: number, token: string | undefined): GatewayError {
+    if (typeof failure.error === "object") return this.#failed(failure.error, status, token);
     const message = failure.message ?? failure.error ?? `HTTP status ${status}`;
     const code = failure.code ?? failure.grpc_code ?? codeOfStatus[status] ?? Code.unavailable;
-    if (this.token !== undefined && /invalid auth token|auth: revision in header is old/.test(message)) {
-      this.onTokenRefused();
-      return new GatewayError(Code.unauthenticated, message);
-    }
+    const refusal = accessRefusals.find(([pattern]) => pattern.test(message))?.[1];
+    // The late refusal of an earlier token says nothing about the present one.
+    if (refusal !== undefined && token === this.token) this.onAccessRefused(refusal);
+    if (refusal === "expired" || refusal === "outdated") return new GatewayError(Code.unauthenticated, message);
     // A member that times out reports DEADLINE_EXCEEDED or UNKNOWN; like UNAVAILABLE, this is worth another try.
     return new GatewayError(/context deadline exceeded/.test(message) ? Code.unavailable : code, message);
   }

@@ -88,16 +88,17 @@ async function followOnce(
       watch_id: index + 1,
     },
   }));
+  const { token } = api.gateway;
   for await (const response of api.gateway.stream<WireWatch>("watch", requests, { signal })) {
     api.noteHeader(response.header);
     const watch = watches[Number(response.watch_id ?? 0) - 1];
-    if (watch === undefined) throw new GatewayError(Code.permissionDenied, response.cancel_reason ?? "watch refused");
+    if (watch === undefined) throw api.gateway.watchRefusal(response.cancel_reason ?? "watch refused", token);
     const compacted = Number(response.compact_revision ?? 0);
     if (compacted > 0) {
       watch.next = compacted;
       return report({ kind: "compacted", revision: compacted });
     }
-    if (response.canceled) throw new GatewayError(Code.permissionDenied, response.cancel_reason ?? "watch canceled");
+    if (response.canceled) throw api.gateway.watchRefusal(response.cancel_reason ?? "watch canceled", token);
     const revision = Number(response.header?.revision ?? 0);
     if (response.created) {
       if (watch.next === 0) watch.next = revision + 1;

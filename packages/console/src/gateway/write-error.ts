@@ -40,6 +40,11 @@ function outcomeOf(cause: unknown): FailedOutcome {
   return refusals.includes(cause.code) || refusalMessages.includes(cause.message) ? "notDone" : "unknown";
 }
 
+/** The page's own refusal of a write, before anything was sent. */
+export function notDone(reason: string): WriteError {
+  return new WriteError(new GatewayError(Code.invalidArgument, reason));
+}
+
 export function isOutcomeUnknown(error: unknown): boolean {
   return error instanceof WriteError && error.outcome === "unknown";
 }

@@ -11,10 +11,12 @@ import { formatNumber } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
 import { prefixRange } from "../gateway/api.js";
 import { Dialog } from "../parts/dialog.js";
-import { Failure, Notice } from "../parts/notice.js";
+import { Failure } from "../parts/notice.js";
+import { Outcome } from "../parts/outcome.js";
 import { useAction } from "../parts/use-action.js";
 import { useRequest } from "../parts/use-request.js";
 import { type Deleted, deleteInSteps } from "./delete-in-steps.js";
+import { UndoHint } from "./undo-hint.js";
 
 /** Above so many keys, the prefix has to be typed. */
 const typedAbove = 1;
@@ -49,8 +51,8 @@ export function DeleteFolder({
   return (
     <Dialog title={words.deleteFolder} onClose={close}>
       <p class="mono">{showKey(prefix)}…</p>
-      {(counted.error ?? error) !== undefined && <Failure error={counted.error ?? error} />}
-      {counted.value !== undefined && <p>{words.willDelete(count, shownCount)}</p>}
+      {counted.error !== undefined && <Failure error={counted.error} />}
+      {counted.value !== undefined && deleted === undefined && <p>{words.willDelete(count, shownCount)}</p>}
       {deleted === undefined && count > typedAbove && (
         <label class="field">
           <span>{words.typeToConfirm}</span>
@@ -62,7 +64,13 @@ export function DeleteFolder({
           />
         </label>
       )}
-      {deleted !== undefined && <Progress deleted={deleted} count={count} />}
+      {isPending && <progress max={count} value={deleted?.count ?? 0} aria-label={words.deleting} />}
+      {!isPending && (deleted !== undefined || error !== undefined) && (
+        <Outcome kind={deleted?.state === "done" ? "good" : "past"} error={error}>
+          {deleted !== undefined && <Result deleted={deleted} />}
+          <UndoHint prefix={prefix} revision={revision} onLeave={onClose} />
+        </Outcome>
+      )}
       <div class="actions">
         {deleted === undefined && (
           <button
@@ -82,16 +90,13 @@ export function DeleteFolder({
   );
 }
 
-function Progress({ deleted, count }: { readonly deleted: Deleted; readonly count: number }): JSX.Element {
+function Result({ deleted: { count, state } }: { readonly deleted: Deleted }): JSX.Element {
   const words = useWords();
   const language = useCell(useConsole().preferences.language);
   return (
-    <>
-      <progress max={count} value={deleted.count} aria-label={words.deleting} />
-      <Notice kind={deleted.state === "overtaken" ? "past" : "plain"}>
-        {words.deletedCount(deleted.count, formatNumber(deleted.count, language))}
-        {deleted.state === "overtaken" && ` ${words.stoppedByWrites}`}
-      </Notice>
-    </>
+    <p>
+      {words.deletedCount(count, formatNumber(count, language))} {state === "overtaken" && words.stoppedByWrites}
+      {state === "running" && words.restNotDeleted}
+    </p>
   );
 }

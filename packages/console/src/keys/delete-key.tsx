@@ -5,7 +5,7 @@ import { formatNumber } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
 import type { KeyValue } from "../gateway/api.js";
 import { Dialog } from "../parts/dialog.js";
-import { Failure, Notice } from "../parts/notice.js";
+import { Outcome } from "../parts/outcome.js";
 import { useAction } from "../parts/use-action.js";
 
 /** Deletes a key if it is still the one that was looked at. */
@@ -30,8 +30,8 @@ export function DeleteKey(props: { readonly current: KeyValue; readonly onClose:
     <Dialog title={words.deleteThisKey} onClose={close}>
       <p class="mono">{showKey(current.key)}</p>
       <p>{words.deletedIfUnchanged(revision)}</p>
-      {isChanged && <Notice kind="past">{words.changedNotDeleted}</Notice>}
-      {error !== undefined && <Failure error={error} />}
+      {isChanged && <Outcome kind="past">{words.changedNotDeleted}</Outcome>}
+      {error !== undefined && <Outcome error={error} />}
       <div class="actions">
         <button
           type="button"

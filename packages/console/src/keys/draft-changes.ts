@@ -10,13 +10,13 @@ export function lifetimeOf(entry: KeyValue | undefined): Lifetime {
 /** Unless the user chose another expiry, the key keeps the lease that the other client gave it. */
 export function afterConflict({ lifetime, base }: Draft, now: KeyValue | undefined): Partial<Draft> {
   const isChosen = lifetime.kind !== "lease" && lifetime.kind !== lifetimeOf(base).kind;
-  return { base: now, lifetime: isChosen || now === undefined ? lifetime : lifetimeOf(now) };
+  return { base: now, hasConflict: true, lifetime: isChosen || now === undefined ? lifetime : lifetimeOf(now) };
 }
 
 /** What another client did to one key, its lease included, does not apply to a key of another name. */
 export function afterRename({ lifetime }: Draft, name: string): Partial<Draft> {
   const own: Lifetime = lifetime.kind === "lease" ? { kind: "forever" } : lifetime;
-  return { name, origin: undefined, base: undefined, lifetime: own };
+  return { name, origin: undefined, base: undefined, hasConflict: false, lifetime: own };
 }
 
 /** The lease to offer as an expiry; "0" = none. A selected lease stays visible when the key has been deleted. */

@@ -26,6 +26,8 @@ export interface Draft {
   readonly origin: KeyValue | undefined;
   /** What must still be there when it is written. After a conflict it is the other client's version. */
   readonly base: KeyValue | undefined;
+  /** A write was refused because of another client's, and the text does not include that client's change. */
+  readonly hasConflict: boolean;
 }
 
 /** By the address at which they are written. */

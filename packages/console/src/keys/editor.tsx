@@ -1,6 +1,6 @@
 /**
  * Writes a key in two steps: the new text, then its difference to what is there. It is written only if the key is still
- * what the difference was made with; otherwise the difference is made again.
+ * what the difference was made with; otherwise the difference is made again, and overwriting needs a consent of its own.
  */
 
 import type { JSX } from "preact";
@@ -15,9 +15,12 @@ import { problemText, ValueField } from "../editing/value-field.js";
 import type { KeyValue } from "../gateway/api.js";
 import { causeOf } from "../gateway/failure-cause.js";
 import { isOutcomeUnknown } from "../gateway/write-error.js";
-import { Failure, Notice } from "../parts/notice.js";
+import { ConsentBox, useConsent } from "../parts/consent.js";
+import { Notice } from "../parts/notice.js";
+import { Outcome } from "../parts/outcome.js";
 import { DiffView } from "../values/diff-view.js";
 import { editableText } from "../values/text-edit.js";
+import type { Words } from "../words.js";
 import type { Draft } from "./draft.js";
 import { afterConflict, afterRename, lifetimeOf, offeredLease } from "./draft-changes.js";
 import { LifetimeChoice } from "./lifetime.js";
@@ -39,9 +42,10 @@ export interface EditorProps {
 
 export function Editor(props: EditorProps): JSX.Element {
   const { current, name, address, onDone, onCancel } = props;
+  const words = useWords();
   const separator = useConsole().preferences.separator.value;
   const { draft, change, forget } = useDraft(address, () => firstDraft(props));
-  const { text, lifetime, origin, base } = draft;
+  const { text, lifetime, origin, base, hasConflict } = draft;
   const [wantsReview, setReviewed] = useState(props.draft !== undefined);
   const isReviewed = wantsReview || text === undefined;
   const [isNew] = useState(current === undefined);
@@ -54,24 +58,23 @@ export function Editor(props: EditorProps): JSX.Element {
     { key, value, lifetime, modRevision: base?.modRevision ?? 0 },
     { onWritten: forget, onDone: () => onDone(key), onConflict: (now) => change(afterConflict(draft, now)) },
   );
+  const overwrite = useConsent(hasConflict ? `${draft.name} ${base?.modRevision}` : undefined);
   const submit = (event: Event): void => {
     event.preventDefault();
     if (!isReviewed) setReviewed(key !== "");
-    else if (key !== "") write();
+    else if (key !== "" && !overwrite.isMissing) write();
   };
   const cancel = (): void => {
     forget();
     onCancel();
   };
   const rename = (typed: string): void => change(afterRename(draft, typed));
-  const merge = (merged: ByteText): void => change({ ...contentOf(merged), origin: base });
-  const hasConflict = base?.modRevision !== origin?.modRevision;
+  const merge = (merged: ByteText): void => change({ ...contentOf(merged), origin: base, hasConflict: false });
   const isNameFixed = isPending || (isReviewed && text !== undefined);
   return (
     <form class="editor" onSubmit={submit} onKeyDown={submitOnControlEnter}>
       {isNew && <NameField value={draft.name} isFixed={isNameFixed} onChange={rename} />}
       {hasConflict && <Conflict origin={origin} theirs={base} mine={isReviewed ? value : undefined} onMerge={merge} />}
-      {error !== undefined && <WriteFailure error={error} draft={draft} />}
       {text !== undefined && (
         <ValueField
           {...{ text, syntax, check }}
@@ -83,9 +86,11 @@ export function Editor(props: EditorProps): JSX.Element {
       )}
       {isReviewed && <Review draft={draft} value={value} syntax={syntax} check={check} />}
       <LifetimeChoice lifetime={lifetime} lease={offeredLease(draft)} onChange={(each) => change({ lifetime: each })} />
+      {hasConflict && isReviewed && <ConsentBox consent={overwrite} label={overwriteLabel(draft, words)} />}
+      {error !== undefined && <WriteFailure error={error} draft={draft} />}
       <Actions
         {...{ isReviewed, isPending }}
-        isNamed={key !== ""}
+        isReady={key !== "" && !(isReviewed && overwrite.isMissing)}
         isText={text !== undefined}
         onEdit={() => setReviewed(false)}
         onFile={(file, bytes) => change({ ...contentOf(bytes), name: nameAfterUpload(key, file, separator) })}
@@ -95,17 +100,20 @@ export function Editor(props: EditorProps): JSX.Element {
   );
 }
 
+function overwriteLabel({ origin, base }: Draft, words: Words): string {
+  return words.overwriteChoices[base === undefined ? "deleted" : origin === undefined ? "created" : "changed"];
+}
+
 /** A refusal is shown until the draft is changed. An unknown outcome is shown until the next attempt. */
 function WriteFailure({ error, draft }: { readonly error: unknown; readonly draft: Draft }): JSX.Element | null {
   const words = useWords();
   const refused = useMemo(() => draft, [error]);
   if (draft !== refused && !isOutcomeUnknown(error)) return null;
   return (
-    <>
-      <Failure error={error} />
+    <Outcome error={error}>
       {isOutcomeUnknown(error) && <p>{words.safeToRetry}</p>}
       {causeOf(error) === "leaseEnded" && <p>{words.chooseAnotherExpiry}</p>}
-    </>
+    </Outcome>
   );
 }
 
@@ -128,7 +136,7 @@ function Review({ draft, value, syntax, check }: ReviewProps): JSX.Element {
 }
 
 interface ActionsProps {
-  readonly isNamed: boolean;
+  readonly isReady: boolean;
   readonly isText: boolean;
   readonly isReviewed: boolean;
   readonly isPending: boolean;
@@ -137,7 +145,7 @@ interface ActionsProps {
   readonly onCancel: () => void;
 }
 
-function Actions({ isNamed, isText, isReviewed, isPending, onEdit, onFile, onCancel }: ActionsProps): JSX.Element {
+function Actions({ isReady, isText, isReviewed, isPending, onEdit, onFile, onCancel }: ActionsProps): JSX.Element {
   const words = useWords();
   const [refusal, setRefusal] = useState<string>();
   const accept = (name: string, value: ByteText): void => {
@@ -147,9 +155,9 @@ function Actions({ isNamed, isText, isReviewed, isPending, onEdit, onFile, onCan
   const mayUpload = !isPending && (!isReviewed || !isText);
   return (
     <>
-      {mayUpload && refusal !== undefined && <Notice kind="bad">{refusal}</Notice>}
+      {mayUpload && refusal !== undefined && <Outcome key={refusal}>{refusal}</Outcome>}
       <div class="actions">
-        <button type="submit" class="button primary" disabled={!isNamed || isPending}>
+        <button type="submit" class="button primary" disabled={!isReady || isPending}>
           {isPending ? words.working : isReviewed ? words.write : words.review}
         </button>
         {isReviewed && isText && !isPending && (
@@ -195,7 +203,15 @@ function firstDraft({ current, name, draft }: EditorProps): Draft {
   // A value that is JSON or YAML is still checked as that when the edit has broken it.
   const guess = guessSyntax(name, content.text ?? "");
   const syntax = current === undefined || guess === "text" ? undefined : guess;
-  return { ...content, name: showKey(name), syntax, lifetime: lifetimeOf(current), origin: current, base: current };
+  return {
+    ...content,
+    name: showKey(name),
+    syntax,
+    lifetime: lifetimeOf(current),
+    origin: current,
+    base: current,
+    hasConflict: false,
+  };
 }
 
 interface NameFieldProps {

@@ -49,8 +49,10 @@ export function FolderTable({ prefix, separator, at, revision, isLarge, onRefres
   useEffect(() => {
     if (!isWaiting && isLive && value?.revision !== revision) again();
   }, [revision, value?.revision]);
+  // Revisions have up to 15 digits after a restore or a recovery.
+  const longest = rows.reduce((most, row) => Math.max(most, row.kind === "key" ? row.modRevision : 0), 0);
   return (
-    <section class="folder-table">
+    <section class="folder-table" style={{ "--revision-width": `${formatNumber(longest, "en").length}ch` }}>
       <h2>{words.folderContents}</h2>
       {at === undefined && !isLive && (
         <Notice kind="past">

@@ -9,7 +9,8 @@ import { useConsole, useWords } from "../context.js";
 import type { KeyValue } from "../gateway/api.js";
 import { Failure } from "../parts/notice.js";
 import { DiffView } from "../values/diff-view.js";
-import { type Moment, type Past, readLog, stepBack } from "./history.js";
+import { ValueView } from "../values/value-view.js";
+import { entryBefore, type Moment, mergeMoments, type Past, readLog, stepBack } from "./history.js";
 import { useRevisionTimes } from "./revision-times.js";
 
 export interface HistoryViewProps {
@@ -99,9 +100,9 @@ function useHistory(name: ByteText, now: KeyValue | undefined, changes: readonly
     const last = past.moments.at(-1)?.entry;
     if (task === "log") {
       setLogState("asked");
-      readLog(api, name, signal, (moments) => {
+      readLog(api, name, signal, (log) => {
         setLogState("read");
-        setPast({ moments, end: "created" });
+        setPast(({ moments }) => ({ moments: mergeMoments(moments, log.moments), end: log.end }));
       }).catch(fail);
     } else if (task === "step" && last !== undefined) {
       const report = (moment: Moment): void => {
@@ -114,12 +115,8 @@ function useHistory(name: ByteText, now: KeyValue | undefined, changes: readonly
     }
     return () => controller.abort();
   }, [api, name, task]);
-  const newer =
-    current === undefined || logState === "read"
-      ? []
-      : changes.filter(({ revision }) => revision > current.modRevision);
   return {
-    moments: [...newer, ...past.moments],
+    moments: mergeMoments(changes, past.moments),
     end: past.end,
     error,
     isWaiting: (task === "step" || logState === "asked") && error === undefined,
@@ -165,9 +162,11 @@ function Comparison({ moments, shown, current, onRestore, isWaiting }: Compariso
   const [other, setOther] = useState("before");
   const before =
     other === "before"
-      ? moments[moments.indexOf(shown) + 1]
-      : moments.find(({ revision }) => String(revision) === other);
+      ? entryBefore(moments, shown)
+      : moments.find(({ revision }) => String(revision) === other)?.entry;
   const { entry } = shown;
+  // Restoring a deletion would do nothing, so the value that it deleted is offered.
+  const restorable = entry ?? entryBefore(moments, shown);
   const isNow = entry !== undefined && entry.modRevision === current?.modRevision;
   return (
     <div class="comparison">
@@ -184,16 +183,19 @@ function Comparison({ moments, shown, current, onRestore, isWaiting }: Compariso
             ))}
           </select>
         </label>
-        {onRestore !== undefined && entry !== undefined && !isNow && (
-          <button type="button" class="button" onClick={() => onRestore(entry.value)}>
-            {words.restore}
+        {onRestore !== undefined && typeof restorable === "object" && !isNow && (
+          <button type="button" class="button" onClick={() => onRestore(restorable.value)}>
+            {entry === undefined ? words.restoreDeleted : words.restore}
           </button>
         )}
       </div>
-      {before === undefined && isWaiting ? (
-        <p class="quiet-text">{words.loading}</p>
+      {before !== "unknown" ? (
+        <DiffView before={before?.value} after={entry?.value} isSplit={true} />
       ) : (
-        <DiffView before={before?.entry?.value} after={entry?.value} isSplit={true} />
+        <>
+          <p class="quiet-text">{isWaiting ? words.loading : words.previousUnknown}</p>
+          {!isWaiting && entry !== undefined && <ValueView value={entry.value} />}
+        </>
       )}
     </div>
   );

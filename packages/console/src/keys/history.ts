@@ -6,6 +6,7 @@
 
 import type { ByteText } from "../basics/bytes.js";
 import { type Api, type KeyValue, keyRange } from "../gateway/api.js";
+import { isTemporary } from "../gateway/failure-cause.js";
 import { Code, isCode } from "../gateway/gateway.js";
 import { follow } from "../gateway/watch.js";
 
@@ -49,19 +50,38 @@ export async function stepBack(
   return last.version <= 1 ? "created" : undefined;
 }
 
-/** Calls `tell` with all that the log of changes holds of a key, each time there is more; the last one first. */
-export async function readLog(
-  api: Api,
-  key: ByteText,
-  signal: AbortSignal,
-  report: (moments: readonly Moment[]) => void,
-): Promise<void> {
-  let moments: readonly Moment[] = [];
-  await follow(api, [keyRange(key)], { from: 1, signal }, (news) => {
-    if (news.kind === "changes") {
-      const added = news.changes.map(({ revision, now }) => ({ revision, entry: now }));
-      moments = [...added.reverse(), ...moments];
-    }
-    if (news.kind === "changes" || news.kind === "connected") report(moments);
+/** Each revision once, the last one first. */
+export function mergeMoments(...lists: readonly (readonly Moment[])[]): readonly Moment[] {
+  const byRevision = new Map(lists.flat().map((moment) => [moment.revision, moment]));
+  return [...byRevision.values()].sort((a, b) => b.revision - a.revision);
+}
+
+/** The key just before a moment: undefined if it did not exist, "unknown" if that version is not among `moments`. */
+export function entryBefore(moments: readonly Moment[], { revision, entry }: Moment): KeyValue | undefined | "unknown" {
+  if (entry?.version === 1) return undefined;
+  const older = moments.find((moment) => moment.revision < revision)?.entry;
+  if (older === undefined) return "unknown";
+  const isNext = entry?.createRevision === older.createRevision && entry.version === older.version + 1;
+  return entry === undefined || isNext ? older : "unknown";
+}
+
+/** Reports all that the cluster remembers of a key, each time there is more. It ends only with `signal` or an error. */
+export function readLog(api: Api, key: ByteText, signal: AbortSignal, report: (past: Past) => void): Promise<void> {
+  let past: Past = { moments: [], end: "created" };
+  const add = (moments: readonly Moment[], end = past.end): void => {
+    past = { moments: mergeMoments(past.moments, moments), end };
+    if (!signal.aborted) report(past);
+  };
+  return new Promise((resolve, reject) => {
+    follow(api, [keyRange(key)], { from: 1, signal }, (news) => {
+      if (news.kind === "changes") add(news.changes.map(({ revision, now }) => ({ revision, entry: now })));
+      if (news.kind === "connected") add([]);
+      if (news.kind === "interrupted" && !isTemporary(news.error)) reject(news.error);
+      if (news.kind !== "compacted") return;
+      // A compaction keeps the version that was current at its revision, but no watch reports that one.
+      api.get(key, news.revision, signal).then((entry) => {
+        add(entry === undefined ? [] : [{ revision: entry.modRevision, entry }], "compacted");
+      }, reject);
+    }).then(resolve, reject);
   });
 }

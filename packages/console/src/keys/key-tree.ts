@@ -19,6 +19,8 @@ export interface Folder {
   next: ByteText | undefined;
   /** Keys in it and below; undefined until it was opened. */
   count: number | undefined;
+  /** Of the cluster, when its first children were read; undefined until then. */
+  revision: number | undefined;
   /** The question that is on its way. */
   loading: Promise<void> | undefined;
   error: unknown;
@@ -67,8 +69,6 @@ export class KeyTree {
   readonly changes: Cell<number> = new Cell(0);
   readonly options: TreeOptions;
   readonly roots: readonly Folder[];
-  /** Of the cluster, when the tree was last asked for. */
-  revision = 0;
   /** No member could serve a part of it; `refresh` tries again. */
   isIncomplete = false;
   readonly #ask: Ask;
@@ -78,6 +78,19 @@ export class KeyTree {
     this.options = options;
     const { prefix, separator } = options;
     this.roots = options.ranges.map((range) => newFolder({ prefix, separator, range }, undefined));
+  }
+
+  /** The oldest revision at which an open folder was read; infinite before the first response. */
+  get revision(): number {
+    const oldest = (nodes: readonly Node[]): number =>
+      nodes.reduce(
+        (least, node) =>
+          node.kind === "folder" && node.isOpen
+            ? Math.min(least, node.revision ?? least, oldest(node.children))
+            : least,
+        Number.POSITIVE_INFINITY,
+      );
+    return oldest(this.roots);
   }
 
   /** Asks for the first rows. */
@@ -116,6 +129,8 @@ export class KeyTree {
   }
 
   async #refreshFolder(folder: Folder): Promise<void> {
+    // A closed folder is not read again, so its count is no longer known.
+    if (!folder.isOpen) folder.count = undefined;
     if (!folder.isOpen || folder.loading !== undefined) return;
     const known = new Map<string, Folder>();
     for (const child of folder.children) if (child.kind === "folder") known.set(child.place.prefix, child);
@@ -156,8 +171,7 @@ export class KeyTree {
       });
       takeAll(scanned.children);
       folder.next = scanned.next;
-      if (from === folder.place.range.start) folder.count = scanned.count;
-      this.revision = Math.max(this.revision, scanned.revision);
+      if (from === folder.place.range.start) [folder.count, folder.revision] = [scanned.count, scanned.revision];
     } catch (error) {
       folder.error = error;
       if (isTemporary(error)) this.isIncomplete = true;
@@ -222,6 +236,7 @@ function newFolder(place: FolderPlace, parent: Folder | undefined): Folder {
     children: [],
     next: start,
     count: undefined,
+    revision: undefined,
     loading: undefined,
     error: undefined,
   };

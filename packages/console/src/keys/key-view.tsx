@@ -11,6 +11,7 @@ import { type KeyValue, keyRange } from "../gateway/api.js";
 import { CopyButton } from "../parts/copy-button.js";
 import { download } from "../parts/download.js";
 import { Failure, Notice } from "../parts/notice.js";
+import { Outcome } from "../parts/outcome.js";
 import { addressOf } from "../place.js";
 import { CopyDialog } from "../transfer/copy-dialog.js";
 import { DiffView } from "../values/diff-view.js";
@@ -32,7 +33,17 @@ type Task =
 
 const look: Task = { kind: "look" };
 
-export function KeyView({ name, at }: { readonly name: ByteText; readonly at: number | undefined }): JSX.Element {
+export interface KeyViewProps {
+  readonly name: ByteText;
+  readonly at: number | undefined;
+  /** The user's last action was to write this key. */
+  readonly isWritten: boolean;
+  /** Called with undefined when the user goes on to something else. */
+  readonly onWritten: (key: ByteText | undefined) => void;
+}
+
+export function KeyView({ name, at, isWritten, onWritten }: KeyViewProps): JSX.Element {
+  const words = useWords();
   const seen = useKey(name, at);
   const { session, drafts } = useConsole();
   const rights = useCell(session.rights);
@@ -46,6 +57,14 @@ export function KeyView({ name, at }: { readonly name: ByteText; readonly at: nu
   const { current, before, changes } = seen;
   const isThere = seen.isKnown && seen.error === undefined;
   const done = (): void => setTask(look);
+  const begin = (next: Task): void => {
+    onWritten(undefined);
+    setTask(next);
+  };
+  const written = (): void => {
+    onWritten(name);
+    done();
+  };
   const edit = (draft: ByteText | undefined): void => {
     drafts.delete(address);
     setTask({ kind: "edit", draft });
@@ -55,13 +74,15 @@ export function KeyView({ name, at }: { readonly name: ByteText; readonly at: nu
       <KeyPath path={name} at={at} />
       <FolderNamedKey name={name} at={at} />
       {seen.error !== undefined && <Failure error={seen.error} />}
+      {seen.isInterrupted && <Notice kind="past">{words.keyNotLive}</Notice>}
+      {isWritten && current !== undefined && <Outcome kind="good">{words.keyWritten}</Outcome>}
       {isThere && current === undefined && <Missing at={at} />}
       {current !== undefined && <Facts current={current} />}
       {isThere && at === undefined && task.kind !== "edit" && (
-        <Actions current={current} lost={before} isWritable={isWritable} task={task} onTask={setTask} />
+        <Actions current={current} lost={before} isWritable={isWritable} task={task} onTask={begin} />
       )}
       {isThere && task.kind === "edit" && (
-        <Editor key={name} {...{ current, name, address }} draft={task.draft} onDone={done} onCancel={done} />
+        <Editor key={name} {...{ current, name, address }} draft={task.draft} onDone={written} onCancel={done} />
       )}
       {task.kind === "history" && (
         <HistoryView

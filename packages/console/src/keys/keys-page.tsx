@@ -3,7 +3,7 @@
 import type { JSX, RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { readableIn } from "../access/rights.js";
-import { encodeText, parseKey } from "../basics/bytes.js";
+import { type ByteText, encodeText, parseKey } from "../basics/bytes.js";
 import { useCell } from "../basics/cell.js";
 import { useConsole, useWords } from "../context.js";
 import { prefixRange } from "../gateway/api.js";
@@ -47,8 +47,14 @@ function folderOfPlace(place: KeysPlace): Place {
 function Detail({ place, at }: { readonly place: KeysPlace; readonly at: number | undefined }): JSX.Element {
   const words = useWords();
   const { whereabouts } = useConsole();
+  // The key that the user has just written. It is kept here, because a new key's editor gives way to the key's page.
+  const [written, setWritten] = useState<ByteText>();
+  useEffect(() => {
+    if (place.page !== "key" || place.key !== written || at !== undefined) setWritten(undefined);
+  }, [place]);
   if (place.page === "folder") return <FolderView key={place.prefix} prefix={place.prefix} at={at} />;
-  if (place.page === "key") return <KeyView name={place.key} at={at} />;
+  if (place.page === "key")
+    return <KeyView name={place.key} at={at} isWritten={written === place.key} onWritten={setWritten} />;
   return (
     <article class="key-view">
       <h1>{words.newKey}</h1>
@@ -57,7 +63,10 @@ function Detail({ place, at }: { readonly place: KeysPlace; readonly at: number 
         current={undefined}
         name={place.prefix}
         address={addressOf(place)}
-        onDone={(key) => whereabouts.go({ page: "key", key }, { replace: true })}
+        onDone={(key) => {
+          setWritten(key);
+          whereabouts.go({ page: "key", key }, { replace: true });
+        }}
         onCancel={() => history.back()}
       />
     </article>

@@ -1,9 +1,9 @@
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
 import { useCell } from "../basics/cell.js";
 import { formatId, formatSeconds } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
 import type { WithHeader } from "../gateway/api.js";
+import { usePolled } from "../parts/use-polled.js";
 
 const askMs = 2000;
 
@@ -12,18 +12,15 @@ export function LeaseFact({ id }: { readonly id: string }): JSX.Element {
   const words = useWords();
   const { api, preferences } = useConsole();
   const language = useCell(preferences.language);
-  const [left, setLeft] = useState<number>();
-  useEffect(() => {
-    const ask = (): void => {
-      api.call<WithHeader & { readonly TTL?: string }>("lease/timetolive", { ID: id }).then(
-        ({ TTL }) => setLeft(Number(TTL ?? 0)),
-        () => setLeft(undefined),
-      );
-    };
-    ask();
-    const timer = setInterval(ask, askMs);
-    return () => clearInterval(timer);
-  }, [api, id]);
+  const { value, error } = usePolled<{ readonly id: string; readonly left: number }>(
+    async (_, signal) => {
+      const { TTL } = await api.call<WithHeader & { readonly TTL?: string }>("lease/timetolive", { ID: id }, signal);
+      return { id, left: Number(TTL ?? 0) };
+    },
+    { pauseMs: askMs },
+    [api, id],
+  );
+  const left = error === undefined && value?.id === id ? value.left : undefined;
   return (
     <>
       <dt>{words.lease}</dt>

@@ -1,5 +1,5 @@
 import type { ComponentChildren, JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
 import { type ByteText, showKey } from "../basics/bytes.js";
 import { useCell } from "../basics/cell.js";
 import { formatNumber } from "../basics/format.js";
@@ -32,6 +32,10 @@ export function SearchResults({ needle, target, at, place }: SearchResultsProps)
   const language = useCell(preferences.language);
   const [state, setState] = useState<SearchState>();
   const [error, setError] = useState<unknown>();
+  const revision = useCell(api.position)?.revision ?? 0;
+  const [round, setRound] = useState(0);
+  const searchedRevision = useMemo(() => revision, [needle, target, at, readable, round]);
+  const isStale = at === undefined && state !== undefined && state.state !== "running" && revision > searchedRevision;
   useEffect(() => {
     const controller = new AbortController();
     const { signal } = controller;
@@ -47,7 +51,7 @@ export function SearchResults({ needle, target, at, place }: SearchResultsProps)
       clearTimeout(timer);
       controller.abort();
     };
-  }, [api, needle, target, at, readable]);
+  }, [api, needle, target, at, readable, round]);
   const found = state?.found ?? [];
   const row = (index: number): ComponentChildren => {
     const { key = "", excerpt = "" } = found[index] ?? {};
@@ -72,6 +76,14 @@ export function SearchResults({ needle, target, at, place }: SearchResultsProps)
               formatNumber(state.total, language),
             )}
         {state?.state === "full" && ` ${words.searchFull}`}
+        {isStale && (
+          <span class="not-live warned">
+            {words.searchNotLive}{" "}
+            <button type="button" class="link" onClick={() => setRound(round + 1)}>
+              {words.refresh}
+            </button>
+          </span>
+        )}
       </p>
       <VirtualRows count={found.length} rowHeight={rowHeights[target]} row={row} attributes={{ class: "tree" }} />
     </>

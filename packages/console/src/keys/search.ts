@@ -5,6 +5,7 @@
 
 import { after, type ByteText, decodeText } from "../basics/bytes.js";
 import type { KeyRange } from "../basics/ranges.js";
+import { textPattern } from "../basics/text-pattern.js";
 import type { RangeQuery, RangeResult } from "../gateway/api.js";
 import { joinLines } from "../values/preview.js";
 import { hasControls } from "../values/value-kind.js";
@@ -44,7 +45,7 @@ export async function search(
   signal: AbortSignal,
   report: (state: SearchState) => void,
 ): Promise<void> {
-  const wanted = lowerAscii(needle);
+  const wanted = textPattern(needle);
   const found: Found[] = [];
   const left = [...ranges];
   let searched = 0;
@@ -58,7 +59,7 @@ export async function search(
     total = Math.max(total, searched + count);
     searched += kvs.length;
     for (const { key, value } of kvs) {
-      const at = lowerAscii(target === "key" ? key : value).indexOf(wanted);
+      const at = (target === "key" ? key : value).search(wanted);
       if (at >= 0) found.push({ key, excerpt: target === "key" ? "" : excerptOf(value, at) });
     }
     const last = kvs.at(-1);
@@ -82,9 +83,4 @@ export function excerptOf(value: ByteText, at: number): string {
     .replace(/[\xc0-\xff][\x80-\xbf]{0,2}$/, "");
   const text = joinLines(decodeText(whole) ?? "").trim();
   return hasControls(text) ? "" : `${start > 0 ? "…" : ""}${text}`;
-}
-
-/** Only of ASCII: the bytes of other characters are no letters. */
-function lowerAscii(text: ByteText): ByteText {
-  return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }

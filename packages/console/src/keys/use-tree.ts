@@ -6,6 +6,8 @@ import { KeyTree, type TreeOptions } from "./key-tree.js";
 
 /** Between two looks at what is open. */
 const pauseMsMin = 1500;
+/** A request that waits through an outage takes long, which says nothing about the cost of the next one. */
+const pauseMsMax = 10_000;
 /** Of all time, at most one part in so many is spent on asking again: a large or busy cluster is asked less often. */
 const share = 20;
 
@@ -22,6 +24,10 @@ export function useTree({ prefix, ranges, separator, revision }: TreeOptions): K
     return keepFresh(tree, api.position);
   }, [tree]);
   return tree;
+}
+
+export function refreshPauseMs(refreshMs: number): number {
+  return Math.min(pauseMsMax, Math.max(pauseMsMin, refreshMs * share));
 }
 
 function useRedrawnBy({ changes }: KeyTree): void {
@@ -55,11 +61,11 @@ function keepFresh(
     const began = performance.now();
     if (!document.hidden) await tree.refresh();
     const ended = performance.now();
-    earliest = ended + Math.max(pauseMsMin, (ended - began) * share);
+    earliest = ended + refreshPauseMs(ended - began);
     plan();
   };
   const plan = (): void => {
-    const isBehind = (position.value?.revision ?? 0) > tree.revision && tree.revision > 0;
+    const isBehind = (position.value?.revision ?? 0) > tree.revision;
     if (!(isBehind || tree.isIncomplete) || timer !== undefined || hasEnded) return;
     timer = setTimeout(() => void refresh(), Math.max(100, earliest - performance.now()));
   };

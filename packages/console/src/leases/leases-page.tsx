@@ -1,82 +1,151 @@
 /** What ends by itself: leases with their keys, and the locks and elections held with them. */
 
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import { showKey } from "../basics/bytes.js";
+import { useState } from "preact/hooks";
+import { parseKey, showKey } from "../basics/bytes.js";
 import { useCell } from "../basics/cell.js";
 import { formatId, formatNumber, formatSeconds } from "../basics/format.js";
+import { pause } from "../basics/pause.js";
 import { useConsole, useWords } from "../context.js";
 import type { KeyValue } from "../gateway/api.js";
 import { ActionDialog } from "../parts/action-dialog.js";
 import { Failure } from "../parts/notice.js";
 import { Table } from "../parts/table.js";
+import { usePolled } from "../parts/use-polled.js";
 import { useRequest } from "../parts/use-request.js";
 import { addressOf } from "../place.js";
-import { type Lease, readLeases } from "./lease-list.js";
+import { type Lease, type LeaseList, readLease, readLeases, searchedLeasesMax } from "./lease-list.js";
 import type { Lock } from "./locks.js";
 
 const pageSize = 50;
-const askMs = 3000;
+const pollMs = 3000;
+/** A search reads every lease. */
+const searchPollMs = 10_000;
+const typingPauseMs = 250;
 /** Of a lease with thousands of keys, the first are shown. */
 const keysShownMax = 10;
 
 export function LeasesPage(): JSX.Element {
   const words = useWords();
-  const { api, preferences, session } = useConsole();
-  const { readable } = useCell(session.rights);
-  const language = useCell(preferences.language);
+  const { api, session } = useConsole();
+  const { readable, isRoot } = useCell(session.rights);
   const [limit, setLimit] = useState(pageSize);
-  const {
-    value: list,
-    error,
-    isWaiting,
-    again,
-  } = useRequest((signal) => readLeases(api, readable, limit, signal), [api, readable, limit]);
-  useEffect(() => {
-    if (isWaiting) return undefined;
-    const timer = setInterval(() => {
-      if (!document.hidden) again();
-    }, askMs);
-    return () => clearInterval(timer);
-  }, [isWaiting]);
-  const number = (value: number): string => formatNumber(value, language);
-  const showMore = (
-    <button type="button" class="button" onClick={() => setLimit(limit + pageSize)}>
-      {words.showMore}
-    </button>
+  const [text, setText] = useState("");
+  const [revoking, setRevoking] = useState<string>();
+  const needle = parseKey(text);
+  const { value, error, again } = usePolled<LeaseList>(
+    async (before, signal) => {
+      if (needle !== (before?.needle ?? "")) await pause(typingPauseMs, signal);
+      return readLeases(api, { readable, limit, needle }, signal);
+    },
+    { pauseMs: needle === "" ? pollMs : searchPollMs },
+    [api, readable, limit, needle],
   );
+  // Rows come and go with their leases. They stay in place while the pointer is on its way to a Revoke button.
+  const [held, setHeld] = useState<LeaseList>();
+  const hold = ({ target }: Event): void =>
+    setHeld(target instanceof Element && target.closest(".table .row-actions") ? (held ?? value) : undefined);
+  const list = [held, value].find((each) => each?.needle === needle);
+  const close = (): void => {
+    setRevoking(undefined);
+    setHeld(undefined);
+    again();
+  };
   return (
-    <main class="leases page" id="main">
+    <main class="leases page" id="main" onPointerMove={hold} onPointerLeave={() => setHeld(undefined)}>
       <h1>{words.leases}</h1>
       <p class="quiet-text">{words.leasesAre}</p>
+      <div class="live-bar">
+        <label class="field inline">
+          <span>{words.findLease}</span>
+          <input
+            type="search"
+            class="mono"
+            value={text}
+            spellcheck={false}
+            onInput={({ currentTarget }) => setText(currentTarget.value)}
+          />
+        </label>
+      </div>
+      {list !== undefined && list !== value && <p class="held-notice notice past">{words.leasesHeld}</p>}
       {error !== undefined && <Failure error={error} retry={again} />}
       {list === undefined && error === undefined && <p class="quiet-text">{words.loading}</p>}
       {list !== undefined && (
-        <>
-          <section>
-            <h2>{words.locks}</h2>
-            <Locks locks={list.locks} />
-            {list.hasMoreLocks && showMore}
-            {!list.areAllKeysSearched && <p class="hint">{words.locksOfShown(number(limit), number(list.count))}</p>}
-          </section>
-          <section>
-            <h2>
-              {words.leases} <span class="quiet-text">{number(list.count)}</span>
-            </h2>
-            <LeaseTable leases={list.leases} onChanged={again} />
-            {list.count > limit && showMore}
-          </section>
-        </>
+        <Lists list={list} onMore={() => setLimit(limit + pageSize)} onRevoke={isRoot ? setRevoking : undefined} />
       )}
+      {revoking !== undefined && <RevokeLease id={revoking} onClose={close} />}
     </main>
   );
 }
 
-function Locks({ locks }: { readonly locks: readonly Lock[] }): JSX.Element {
+interface RevokeProps {
+  /** Undefined for a user who may not revoke leases. */
+  readonly onRevoke: ((id: string) => void) | undefined;
+}
+
+function Lists({
+  list,
+  onMore,
+  onRevoke,
+}: RevokeProps & { readonly list: LeaseList; readonly onMore: () => void }): JSX.Element {
   const words = useWords();
-  if (locks.length === 0) return <p class="quiet-text">{words.noLocks}</p>;
+  const language = useCell(useConsole().preferences.language);
+  const number = (value: number): string => formatNumber(value, language);
+  const { locks, leases, count } = list;
+  const isSearch = list.needle !== "";
+  const showMore = (
+    <button type="button" class="button" onClick={onMore}>
+      {words.showMore}
+    </button>
+  );
   return (
-    <Table columns={[words.key, words.held, words.waiting]}>
+    <>
+      <section>
+        <h2>{words.locks}</h2>
+        {locks.length > 0 ? (
+          <Locks locks={locks} onRevoke={onRevoke} />
+        ) : (
+          <p class="quiet-text">{isSearch ? words.noMatch : words.noLocks}</p>
+        )}
+        {list.hasMoreLocks && showMore}
+        {!list.areAllKeysSearched && <p class="hint">{words.locksOfShown(number(leases.length), number(count))}</p>}
+      </section>
+      <section>
+        <h2>
+          {words.leases} <span class="quiet-text">{number(count)}</span>
+        </h2>
+        {leases.length > 0 ? (
+          <LeaseTable leases={leases} onRevoke={onRevoke} />
+        ) : (
+          <p class="quiet-text">{isSearch ? words.noMatch : words.noLeases}</p>
+        )}
+        {list.hasMore && showMore}
+        {isSearch && count > searchedLeasesMax && (
+          <p class="hint">{words.leaseSearchPartial(number(searchedLeasesMax))}</p>
+        )}
+      </section>
+    </>
+  );
+}
+
+function RevokeCell({ id, onRevoke }: RevokeProps & { readonly id: string }): JSX.Element | null {
+  const words = useWords();
+  if (onRevoke === undefined) return null;
+  return (
+    <td class="row-actions">
+      {id !== "0" && (
+        <button type="button" class="link" onClick={() => onRevoke(id)}>
+          {words.endLease}
+        </button>
+      )}
+    </td>
+  );
+}
+
+function Locks({ locks, onRevoke }: RevokeProps & { readonly locks: readonly Lock[] }): JSX.Element {
+  const words = useWords();
+  return (
+    <Table columns={[words.key, words.held, words.waiting]} hasActions={onRevoke !== undefined}>
       {locks.map(({ name, count, queue: [holder, ...waiting] }) => (
         <tr key={name}>
           <th scope="row" class="mono">
@@ -97,6 +166,7 @@ function Locks({ locks }: { readonly locks: readonly Lock[] }): JSX.Element {
               </ol>
             )}
           </td>
+          <RevokeCell id={holder?.lease ?? "0"} onRevoke={onRevoke} />
         </tr>
       ))}
     </Table>
@@ -112,61 +182,51 @@ function Contender({ entry }: { readonly entry: KeyValue }): JSX.Element {
   );
 }
 
-interface LeaseTableProps {
-  readonly leases: readonly Lease[];
-  readonly onChanged: () => void;
+function LeaseTable({ leases, onRevoke }: RevokeProps & { readonly leases: readonly Lease[] }): JSX.Element {
+  const words = useWords();
+  const language = useCell(useConsole().preferences.language);
+  return (
+    <Table columns={[words.lease, words.timeLeftOf, words.keysOfLease]} hasActions={onRevoke !== undefined}>
+      {leases.map((lease) => (
+        <tr key={lease.id}>
+          <th scope="row" class="mono">
+            {formatId(lease.id)}
+          </th>
+          <td data-label={words.timeLeftOf} class="time-left">
+            {formatSeconds(lease.secondsLeft, language)}{" "}
+            <span class="hint">{words.ofGranted(formatSeconds(lease.secondsGranted, language))}</span>
+          </td>
+          <td data-label={words.keysOfLease}>
+            <LeaseKeys lease={lease} />
+          </td>
+          <RevokeCell id={lease.id} onRevoke={onRevoke} />
+        </tr>
+      ))}
+    </Table>
+  );
 }
 
-function LeaseTable({ leases, onChanged }: LeaseTableProps): JSX.Element {
+/** Reads the lease again, to show the keys that it has now. */
+function RevokeLease({ id, onClose }: { readonly id: string; readonly onClose: () => void }): JSX.Element {
   const words = useWords();
-  const { api, preferences, session } = useConsole();
-  const language = useCell(preferences.language);
-  const { isRoot } = useCell(session.rights);
-  const [ending, setEnding] = useState<Lease>();
-  const close = (): void => {
-    setEnding(undefined);
-    onChanged();
-  };
-  if (leases.length === 0) return <p class="quiet-text">{words.noLeases}</p>;
+  const { api } = useConsole();
+  const { value: lease, error, isWaiting } = useRequest((signal) => readLease(api, id, signal), [api, id]);
   return (
-    <>
-      <Table columns={[words.lease, words.timeLeftOf, words.keysOfLease]} hasActions={isRoot}>
-        {leases.map((lease) => (
-          <tr key={lease.id}>
-            <th scope="row" class="mono">
-              {formatId(lease.id)}
-            </th>
-            <td data-label={words.timeLeftOf} class="time-left">
-              {formatSeconds(lease.secondsLeft, language)}{" "}
-              <span class="hint">{words.ofGranted(formatSeconds(lease.secondsGranted, language))}</span>
-            </td>
-            <td data-label={words.keysOfLease}>
-              <LeaseKeys lease={lease} />
-            </td>
-            {isRoot && (
-              <td class="row-actions">
-                <button type="button" class="link" onClick={() => setEnding(lease)}>
-                  {words.endLease}
-                </button>
-              </td>
-            )}
-          </tr>
-        ))}
-      </Table>
-      {ending !== undefined && (
-        <ActionDialog
-          title={`${words.lease} ${formatId(ending.id)}`}
-          confirm={words.endLease}
-          isDangerous
-          act={async () => {
-            await api.write("lease/revoke", { ID: ending.id });
-          }}
-          onClose={close}
-        >
-          <p>{words.endLeaseEffect(ending.keys?.length ?? 0)}</p>
-        </ActionDialog>
-      )}
-    </>
+    <ActionDialog
+      title={`${words.lease} ${formatId(id)}`}
+      confirm={words.endLease}
+      isDangerous
+      isReady={lease !== undefined}
+      act={async () => {
+        await api.write("lease/revoke", { ID: id });
+      }}
+      onClose={onClose}
+    >
+      {error !== undefined && <Failure error={error} />}
+      {lease === undefined && error === undefined && <p>{isWaiting ? words.loading : words.advice.leaseEnded}</p>}
+      {lease?.keys !== undefined && <p>{words.endLeaseEffect(lease.keys.length)}</p>}
+      {lease !== undefined && lease.keys?.length !== 0 && <LeaseKeys lease={lease} />}
+    </ActionDialog>
   );
 }
 

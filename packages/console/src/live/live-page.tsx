@@ -15,6 +15,7 @@ import { DiffView } from "../values/diff-view.js";
 import { joinLines } from "../values/preview.js";
 import { spelledOut } from "../values/spelled-out.js";
 import { hasControls } from "../values/value-kind.js";
+import { ValueView } from "../values/value-view.js";
 
 interface Seen {
   readonly change: Change;
@@ -25,6 +26,8 @@ interface Seen {
 const keptMax = 500;
 
 interface Live {
+  /** Undefined before the first watch. */
+  readonly prefix: ByteText | undefined;
   readonly seen: readonly Seen[];
   readonly total: number;
   readonly isConnected: boolean;
@@ -33,7 +36,14 @@ interface Live {
   readonly missedBefore: number | undefined;
 }
 
-const nothing: Live = { seen: [], total: 0, isConnected: false, error: undefined, missedBefore: undefined };
+const nothing: Live = {
+  prefix: undefined,
+  seen: [],
+  total: 0,
+  isConnected: false,
+  error: undefined,
+  missedBefore: undefined,
+};
 
 export function LivePage({ prefix }: { readonly prefix: ByteText }): JSX.Element {
   const words = useWords();
@@ -41,7 +51,10 @@ export function LivePage({ prefix }: { readonly prefix: ByteText }): JSX.Element
   const language = useCell(preferences.language);
   const isReadable = readableIn(useCell(session.rights), prefixRange(prefix)).length > 0;
   const live = useLive(prefix);
-  const [paused, setPaused] = useState<Live>();
+  const [frozen, setPaused] = useState<Live>();
+  // Another prefix ends the pause.
+  useEffect(() => setPaused(undefined), [prefix]);
+  const paused = frozen?.prefix === prefix ? frozen : undefined;
   const shown = paused ?? live;
   return (
     <main class="live page" id="main">
@@ -65,6 +78,8 @@ export function LivePage({ prefix }: { readonly prefix: ByteText }): JSX.Element
       {live.missedBefore !== undefined && (
         <Notice kind="past">{words.missedChanges(formatNumber(live.missedBefore, language))}</Notice>
       )}
+      {paused !== undefined && <Notice kind="past">{words.livePaused(Math.max(0, live.total - paused.total))}</Notice>}
+      {shown.total > shown.seen.length && <Notice kind="plain">{words.liveKeepsOnly(keptMax)}</Notice>}
       {isReadable && shown.seen.length === 0 && live.error === undefined && (
         <p class="value-empty">{words.waitingForChanges}</p>
       )}
@@ -121,7 +136,7 @@ function useLive(prefix: ByteText): Live {
   const waiting = useRef({ seen: [] as Seen[], count: 0 });
   useEffect(() => {
     const controller = new AbortController();
-    setLive(nothing);
+    setLive({ ...nothing, prefix });
     waiting.current = { seen: [], count: 0 };
     let frame = 0;
     // However many come, the page is drawn once a frame.
@@ -151,7 +166,7 @@ function useLive(prefix: ByteText): Live {
       controller.abort();
     };
   }, [api, prefix, rights]);
-  return live;
+  return live.prefix === prefix ? live : nothing;
 }
 
 function ChangeRow({ seen: { change, time } }: { readonly seen: Seen }): JSX.Element {
@@ -159,7 +174,7 @@ function ChangeRow({ seen: { change, time } }: { readonly seen: Seen }): JSX.Ele
   const language = useCell(useConsole().preferences.language);
   const [isOpen, setOpen] = useState(false);
   const { key, revision, now, before } = change;
-  const kind = now === undefined ? "deleted" : before === undefined ? "created" : "changed";
+  const kind = now === undefined ? "deleted" : now.version === 1 ? "created" : "changed";
   return (
     <li class={`change ${kind}`}>
       <button type="button" class="change-head" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
@@ -171,7 +186,14 @@ function ChangeRow({ seen: { change, time } }: { readonly seen: Seen }): JSX.Ele
       </button>
       {isOpen && (
         <div class="change-body">
-          <DiffView before={before?.value} after={now?.value} />
+          {before === undefined && kind !== "created" ? (
+            <>
+              <p class="quiet-text">{words.previousUnknown}</p>
+              {now !== undefined && <ValueView value={now.value} />}
+            </>
+          ) : (
+            <DiffView before={before?.value} after={now?.value} />
+          )}
           <a href={addressOf({ page: "key", key })}>{words.openKey}</a>
         </div>
       )}

@@ -7,11 +7,11 @@ import { useCell } from "../basics/cell.js";
 import { consoleOf } from "../cluster/member-list.js";
 import { useConsole, useWords } from "../context.js";
 import { Failure, Notice } from "../parts/notice.js";
+import { usePolled } from "../parts/use-polled.js";
 import { addressOf } from "../place.js";
 import { QuotasSection } from "./quotas-section.js";
 import { isNotOffered, measurementMs, measureTop, rowsMax, type Top } from "./top.js";
 import { TopTables } from "./top-tables.js";
-import { usePolled } from "./use-polled.js";
 
 export function LoadPage(): JSX.Element {
   const words = useWords();
@@ -70,13 +70,21 @@ function Requests(): JSX.Element {
         </button>
         <label class="field inline">
           <span>{words.prefixDepth}</span>
-          <select value={depth} onChange={({ currentTarget }) => setDepth(Number(currentTarget.value))}>
+          <select
+            value={depth}
+            onChange={({ currentTarget }) => {
+              setDepth(Number(currentTarget.value));
+              // The paused tables are those of another depth.
+              setPaused(false);
+            }}
+          >
             {depths.map((each) => (
               <option key={each}>{each}</option>
             ))}
           </select>
         </label>
       </div>
+      {isPaused && <Notice kind="past">{words.loadPaused}</Notice>}
       {error !== undefined && <Failure error={error} />}
       {error === undefined &&
         (top === undefined ? <p class="quiet-text">{words.measuring}</p> : <TopTables top={top} />)}

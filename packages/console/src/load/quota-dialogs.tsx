@@ -6,8 +6,7 @@ import { useState } from "preact/hooks";
 import { decodeText, encodeText } from "../basics/bytes.js";
 import { useConsole, useWords } from "../context.js";
 import type { Api, Unchanged } from "../gateway/api.js";
-import { Code, GatewayError } from "../gateway/gateway.js";
-import { WriteError } from "../gateway/write-error.js";
+import { notDone } from "../gateway/write-error.js";
 import { ActionDialog, textIn } from "../parts/action-dialog.js";
 import { isJson } from "../values/json-text.js";
 import type { Words } from "../words.js";
@@ -18,9 +17,10 @@ import {
   kindOfRule,
   limitsOf,
   parseAmount,
+  parseSubject,
   type Quota,
   type RuleKind,
-  subjectOf,
+  typedSubject,
 } from "./quotas.js";
 
 export interface EditQuotaProps {
@@ -72,7 +72,7 @@ export function EditQuota({ quota, onClose }: EditQuotaProps): JSX.Element {
         <input
           name="subject"
           class="mono"
-          defaultValue={rule && subjectOf(rule)}
+          defaultValue={rule && typedSubject(rule)}
           spellcheck={false}
           autocomplete="off"
         />
@@ -130,7 +130,8 @@ export function DeleteQuota({ quota, onClose }: EditQuotaProps & { readonly quot
 }
 
 function ruleIn(form: FormData, kind: RuleKind, words: Words): object {
-  const subject = textIn(form, "subject");
+  const subject = parseSubject(kind, textIn(form, "subject"));
+  if (subject === undefined) throw notDone(words.quotaRefusals.prefix);
   if (kind === "user" && (subject === "" || subject === "root")) throw notDone(words.quotaRefusals.user);
   const limits = limitsOf[kind].flatMap((limit) => {
     const text = textIn(form, limit);
@@ -166,8 +167,4 @@ function canonical(rule: object): string {
 
 function keyOf(name: string): string {
   return quotaKeyPrefix + encodeText(name);
-}
-
-function notDone(reason: string): WriteError {
-  return new WriteError(new GatewayError(Code.invalidArgument, reason));
 }

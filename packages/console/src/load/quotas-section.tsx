@@ -3,16 +3,21 @@
 import { nameOf, type QuotaRule, quotaRulesMax } from "@etcd-ts/api";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { userNames } from "../access/directory.js";
 import { encodeText, showKey } from "../basics/bytes.js";
 import { useCell } from "../basics/cell.js";
 import { formatNumber } from "../basics/format.js";
+import { servesTls } from "../cluster/member-list.js";
 import { useConsole, useWords } from "../context.js";
 import { Icon } from "../parts/icon.js";
 import { Failure, Notice } from "../parts/notice.js";
 import { Table } from "../parts/table.js";
+import { usePolled } from "../parts/use-polled.js";
 import { DeleteQuota, EditQuota } from "./quota-dialogs.js";
 import {
   type Amounts,
+  effectOf,
+  type Identities,
   isSize,
   kindOfRule,
   limitsOf,
@@ -22,7 +27,6 @@ import {
   subjectOf,
 } from "./quotas.js";
 import { isNotOffered } from "./top.js";
-import { usePolled } from "./use-polled.js";
 
 type Task = { readonly kind: "edit"; readonly quota?: Quota } | { readonly kind: "delete"; readonly quota: Quota };
 
@@ -30,12 +34,19 @@ export function QuotasSection(): JSX.Element {
   const words = useWords();
   const { api, session } = useConsole();
   const [task, setTask] = useState<Task>();
-  const { value: quotas, error } = usePolled<readonly Quota[]>(
-    (_, signal) => readQuotas(api, signal),
+  const isAuthEnabled = useCell(session.access).kind !== "open";
+  const { value, error } = usePolled<{ readonly quotas: readonly Quota[]; readonly users: Identities["users"] }>(
+    async (_, signal) => {
+      const quotas = await readQuotas(api, signal);
+      const needsUsers = isAuthEnabled && quotas.some(({ rule }) => rule !== undefined && kindOfRule(rule) === "user");
+      return { quotas, users: needsUsers ? await userNames(api, signal) : undefined };
+    },
     { pauseMs: 2000 },
     [api, task === undefined],
   );
   const { cluster } = useCell(session.health.state);
+  const { quotas, users } = value ?? {};
+  const identities = { users, servesTls: cluster !== undefined && servesTls(cluster) };
   const others = (cluster?.members ?? []).filter(({ probe }) => probe.kind === "responded" && probe.view === undefined);
   const close = (): void => setTask(undefined);
   const { columns } = words.quotaTable;
@@ -52,7 +63,7 @@ export function QuotasSection(): JSX.Element {
             hasActions
           >
             {quotas.map((quota) => (
-              <QuotaRow key={quota.name} quota={quota} onTask={setTask} />
+              <QuotaRow key={quota.name} quota={quota} identities={identities} onTask={setTask} />
             ))}
           </Table>
           <p class="hint">{words.quotaScope}</p>
@@ -70,12 +81,18 @@ export function QuotasSection(): JSX.Element {
   );
 }
 
-function QuotaRow({ quota, onTask }: { readonly quota: Quota; readonly onTask: (task: Task) => void }): JSX.Element {
+interface QuotaRowProps {
+  readonly quota: Quota;
+  readonly identities: Identities;
+  readonly onTask: (task: Task) => void;
+}
+
+function QuotaRow({ quota, identities, onTask }: QuotaRowProps): JSX.Element {
   const words = useWords();
   const language = useCell(useConsole().preferences.language);
   const { columns, modes, kinds } = words.quotaTable;
   const { name, rule, error, violations, lastViolation } = quota;
-  const mode = rule === undefined ? "invalid" : rule.reportOnly ? "reportOnly" : "enforced";
+  const { mode, cause } = effectOf(rule, identities);
   return (
     <tr>
       <th scope="row">{name}</th>
@@ -89,6 +106,7 @@ function QuotaRow({ quota, onTask }: { readonly quota: Quota; readonly onTask: (
       <td data-label={columns.use}>{rule === undefined ? error : <Use quota={quota} rule={rule} />}</td>
       <td data-label={columns.mode} class={mode === "enforced" ? "" : "warned"}>
         {modes[mode]}
+        {cause !== undefined && <div class="hint">{words.quotaUnmatched[cause]}</div>}
       </td>
       <td data-label={columns.violations}>
         {formatNumber(violations, language)}

@@ -1,6 +1,7 @@
 /** Quota rules with their use, and their limits as text. Sizes have etcdctl's units: MB is decimal, and MiB binary. */
 
 import type { QuotaRule } from "@etcd-ts/api";
+import { decodeText, encodeText, parseKey, showKey } from "../basics/bytes.js";
 import type { Api, WithHeader } from "../gateway/api.js";
 
 export const limitsOf = {
@@ -50,6 +51,38 @@ export function kindOfRule(rule: QuotaRule): RuleKind {
 
 export function subjectOf(rule: QuotaRule): string {
   return "prefix" in rule ? rule.prefix : rule.user;
+}
+
+/** A prefix has the escapes of keys. */
+export function typedSubject(rule: QuotaRule): string {
+  return "prefix" in rule ? showKey(encodeText(rule.prefix)) : rule.user;
+}
+
+/** The reverse of `typedSubject`. Undefined for a prefix that is not UTF-8, which a rule cannot hold. */
+export function parseSubject(kind: RuleKind, text: string): string | undefined {
+  return kind === "prefix" ? decodeText(parseKey(text)) : text;
+}
+
+/** The names under which clients can appear. */
+export interface Identities {
+  /** Undefined while authentication is disabled. */
+  readonly users: readonly string[] | undefined;
+  /** Clients may then also be known by the common name of a certificate, which no call lists. */
+  readonly servesTls: boolean;
+}
+
+export interface QuotaEffect {
+  readonly mode: "enforced" | "reportOnly" | "invalid" | "unmatched" | "certificatesOnly";
+  /** Why no user can match the rule. */
+  readonly cause?: "authDisabled" | "noSuchUser";
+}
+
+export function effectOf(rule: QuotaRule | undefined, { users, servesTls }: Identities): QuotaEffect {
+  if (rule === undefined) return { mode: "invalid" };
+  const mode = rule.reportOnly ? "reportOnly" : "enforced";
+  if ("prefix" in rule || users?.includes(rule.user)) return { mode };
+  const cause = users === undefined ? "authDisabled" : "noSuchUser";
+  return { mode: !servesTls ? "unmatched" : rule.reportOnly ? mode : "certificatesOnly", cause };
 }
 
 export function isSize(limit: Limit): boolean {

@@ -3,8 +3,9 @@
 import type { ComponentChildren, JSX } from "preact";
 
 import { useWords } from "../context.js";
+import { ConsentBox, useConsent } from "./consent.js";
 import { Dialog } from "./dialog.js";
-import { Failure } from "./notice.js";
+import { Outcome } from "./outcome.js";
 import { useAction } from "./use-action.js";
 
 export interface ActionDialogProps {
@@ -14,6 +15,8 @@ export interface ActionDialogProps {
   /** What cannot be taken back looks so. */
   readonly isDangerous?: boolean;
   readonly isReady?: boolean;
+  /** What would be lost besides what the title says. The user has to agree to it separately. */
+  readonly loss?: string | undefined;
   /** Gets what was filled in. The dialog shows why not when it throws. */
   readonly act: (form: FormData, signal: AbortSignal) => Promise<void>;
   /** When it is done; without it the dialog closes. */
@@ -26,6 +29,7 @@ export function ActionDialog(props: ActionDialogProps): JSX.Element {
   const { title, confirm, isDangerous = false, isReady = true, act, onClose, onDone = onClose, children } = props;
   const words = useWords();
   const { run, stop, isPending, error } = useAction(title);
+  const consent = useConsent(props.loss);
   const submit = (form: FormData): void => run(async (signal) => void (await act(form, signal)), onDone);
   const close = isPending ? stop : onClose;
   return (
@@ -37,12 +41,17 @@ export function ActionDialog(props: ActionDialogProps): JSX.Element {
         }}
       >
         {children}
-        {error !== undefined && <Failure error={error} />}
+        {props.loss !== undefined && (
+          <ConsentBox consent={consent} label={words.acceptLoss}>
+            <p>{props.loss}</p>
+          </ConsentBox>
+        )}
+        {error !== undefined && <Outcome error={error} />}
         <div class="actions">
           <button
             type="submit"
             class={`button ${isDangerous ? "danger filled" : "primary"}`}
-            disabled={isPending || !isReady}
+            disabled={isPending || !isReady || consent.isMissing}
           >
             {isPending ? words.working : confirm}
           </button>

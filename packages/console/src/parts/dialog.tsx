@@ -13,8 +13,21 @@ export interface DialogProps {
 export function Dialog({ title, onClose, children, isWide = false }: DialogProps): JSX.Element {
   const element = useRef<HTMLDialogElement>(null);
   useEffect(() => {
+    const opener = document.activeElement;
     element.current?.showModal();
+    return () => {
+      // A dialog that is removed without being closed does not give the focus back.
+      if (opener instanceof HTMLElement && document.activeElement === document.body)
+        opener.focus({ preventScroll: true });
+    };
   }, []);
+  // A drag that begins or ends inside, as when text is selected, is also reported as a click on the dialog.
+  const beganOutside = useRef(false);
+  const isOutside = ({ target, clientX: x, clientY: y }: MouseEvent): boolean => {
+    const box = element.current?.getBoundingClientRect();
+    if (box === undefined || target !== element.current) return false;
+    return x < box.left || x > box.right || y < box.top || y > box.bottom;
+  };
   return (
     // biome-ignore lint/a11y/useKeyWithClickEvents: the browser closes dialogs with Escape by itself
     <dialog
@@ -32,8 +45,12 @@ export function Dialog({ title, onClose, children, isWide = false }: DialogProps
         onClose();
         setTimeout(() => element.current?.isConnected && element.current.showModal());
       }}
+      onPointerDown={(event) => {
+        beganOutside.current = isOutside(event);
+      }}
       onClick={(event) => {
-        if (event.target === element.current) onClose();
+        // The second half of a double click on the button that opened it does not close it.
+        if (beganOutside.current && isOutside(event) && event.detail <= 1) onClose();
       }}
     >
       <div class="dialog-body">

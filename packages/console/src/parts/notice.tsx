@@ -18,7 +18,7 @@ export function Notice({ kind, children }: NoticeProps): JSX.Element {
   );
 }
 
-/** What went wrong, and what can be done about it. */
+/** Why a read failed, and what can be done about it. The failure of an action is an `Outcome`. */
 export function Failure({ error, retry }: { readonly error: unknown; readonly retry?: () => void }): JSX.Element {
   const words = useWords();
   return (

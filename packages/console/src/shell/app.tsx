@@ -22,10 +22,11 @@ import { RevisionControl } from "./revision-control.js";
 import { SignIn } from "./sign-in.js";
 
 export function App(): JSX.Element {
-  const { session, whereabouts } = useConsole();
+  const { api, session, whereabouts } = useConsole();
   const access = useCell(session.access);
   const place = useCell(whereabouts.place);
   const isStale = useCell(session.health.state).error !== undefined;
+  const generation = useCell(api.generation);
   const words = useWords();
   const at = "at" in place ? place.at : undefined;
   const title = access.kind === "signed-out" ? words.signIn : titleOf(place, words);
@@ -58,7 +59,8 @@ export function App(): JSX.Element {
       ) : access.kind === "unknown" ? (
         <Connecting />
       ) : (
-        <Page place={place} />
+        // A page starts afresh when authentication is switched or the cluster is restored.
+        <Page key={`${access.kind} ${generation}`} place={place} />
       )}
     </div>
   );

@@ -3,7 +3,8 @@
 import type { JSX } from "preact";
 import { useCell } from "../basics/cell.js";
 import { useConsole, useWords } from "../context.js";
-import { FailureText, failureKind, Notice } from "../parts/notice.js";
+import { FailureText, failureKind } from "../parts/notice.js";
+import { Outcome } from "../parts/outcome.js";
 
 export function Outcomes(): JSX.Element {
   const words = useWords();
@@ -16,7 +17,7 @@ export function Outcomes(): JSX.Element {
           outcomes.value = outcomes.value.filter((each) => each !== outcome);
         };
         return (
-          <Notice key={index} kind={isComplete ? "good" : failureKind(error)}>
+          <Outcome key={index} isLate kind={isComplete ? "good" : failureKind(error)}>
             <p>
               <b>{title}</b>{" "}
               <button type="button" class="link" onClick={dismiss}>
@@ -28,7 +29,7 @@ export function Outcomes(): JSX.Element {
             ) : (
               <p>{isComplete ? words.done : words.notCompleted}</p>
             )}
-          </Notice>
+          </Outcome>
         );
       })}
     </>

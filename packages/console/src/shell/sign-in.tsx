@@ -7,6 +7,7 @@ import { MembersTable } from "../cluster/members-table.js";
 import { useConsole, useWords } from "../context.js";
 import { messageOf } from "../gateway/gateway.js";
 import { Notice } from "../parts/notice.js";
+import { Outcome } from "../parts/outcome.js";
 import type { SignedOutReason } from "../session.js";
 
 /** The password goes to the member and is forgotten; the token that comes back lives as long as the page. */
@@ -36,7 +37,7 @@ export function SignIn({ reason }: { readonly reason: SignedOutReason | undefine
         }}
       >
         <h1>{words.signIn}</h1>
-        <p>{reason === "expired" ? words.signInAgain : words.signInWhy}</p>
+        <p>{reason === "expired" || reason === "outdated" ? words.signInAgain[reason] : words.signInWhy}</p>
         {reason === "commonName" && <Notice kind="bad">{words.advice.commonName}</Notice>}
         {api.isLeaderless && <Notice kind="past">{words.signInNeedsQuorum}</Notice>}
         <label class="field">
@@ -47,7 +48,7 @@ export function SignIn({ reason }: { readonly reason: SignedOutReason | undefine
           <span>{words.password}</span>
           <input name="password" type="password" autocomplete="current-password" />
         </label>
-        {error !== undefined && <Notice kind="bad">{messageOf(error)}</Notice>}
+        {error !== undefined && <Outcome>{messageOf(error)}</Outcome>}
         <button type="submit" class="button primary" disabled={isWaiting || reason === "commonName"}>
           {words.signIn}
         </button>

@@ -1,47 +1,57 @@
-/** The keys that an import or a restore would change. Each opens to show its difference. */
+/** The keys that an import, a restore or a copy would change. Each opens to show its difference. */
 
-import type { EntryLease } from "@etcd-ts/ctl/transfer";
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { type ByteText, decodeText, showKey } from "../basics/bytes.js";
+import { decodeText, showKey } from "../basics/bytes.js";
 import { formatId } from "../basics/format.js";
 import { useWords } from "../context.js";
-import type { KeyValue } from "../gateway/api.js";
+import { Notice } from "../parts/notice.js";
 import { DiffView } from "../values/diff-view.js";
 import { beginningOf } from "../values/preview.js";
 import { invisibleKindsIn, spelledOut } from "../values/spelled-out.js";
+import { changeKind, groupChanges, type ListedChange, lostLease } from "./listed-change.js";
 
-export interface ListedChange {
-  readonly key: ByteText;
-  /** Undefined for a delete. */
-  readonly value: ByteText | undefined;
-  readonly current: KeyValue | undefined;
-  readonly lease?: EntryLease | undefined;
-}
-
-/** Changes that are listed; all are written. */
-const listedMax = 200;
-
-export function changeKind({ value, current }: ListedChange): "created" | "changed" | "deleted" {
-  return value === undefined ? "deleted" : current === undefined ? "created" : "changed";
-}
+/** Rows of a group that are listed at first, and added by each "Show more". */
+const pageRows = 200;
 
 export function ChangeList({ changes }: { readonly changes: readonly ListedChange[] }): JSX.Element {
   const words = useWords();
+  const detachedCount = changes.filter((change) => lostLease(change) !== undefined).length;
   return (
     <>
+      {detachedCount > 0 && <Notice kind="past">{words.leasesLost(detachedCount)}</Notice>}
       <ul class="plan">
-        {changes.slice(0, listedMax).map((change) => (
-          <ChangeRow key={change.key} change={change} />
+        {groupChanges(changes).map((group, index) => (
+          <Group key={index} changes={group} />
         ))}
       </ul>
-      {changes.length > listedMax && <p class="quiet-text">{words.andMore(changes.length - listedMax)}</p>}
+    </>
+  );
+}
+
+function Group({ changes }: { readonly changes: readonly ListedChange[] }): JSX.Element {
+  const words = useWords();
+  const [limit, setLimit] = useState(pageRows);
+  return (
+    <>
+      {changes.slice(0, limit).map((change) => (
+        <ChangeRow key={change.key} change={change} />
+      ))}
+      {changes.length > limit && (
+        <li class="quiet-text">
+          {words.andMore(changes.length - limit)}{" "}
+          <button type="button" class="link" onClick={() => setLimit(limit + pageRows)}>
+            {words.showMore}
+          </button>
+        </li>
+      )}
     </>
   );
 }
 
 function ChangeRow({ change }: { readonly change: ListedChange }): JSX.Element {
-  const { key, value, lease, current } = change;
+  const { key, value, leaseId = "0", current } = change;
+  const lost = lostLease(change);
   const words = useWords();
   const [isOpen, setOpen] = useState(false);
   const kind = changeKind(change);
@@ -60,7 +70,10 @@ function ChangeRow({ change }: { readonly change: ListedChange }): JSX.Element {
               {invisibleKinds.map((character) => spelledOut(character, { namesOuterSpaces: true }))}
             </span>
           )}
-          {lease !== undefined && <span class="hint">{`${words.lease} ${formatId(lease.id)}`}</span>}
+          {lost !== undefined && <span class="hint warned">{words.losesLease(formatId(lost))}</span>}
+          {leaseId !== "0" && (
+            <span class="hint">{leaseId === "new" ? words.newLease : `${words.lease} ${formatId(leaseId)}`}</span>
+          )}
         </summary>
         {isOpen && <DiffView before={current?.value} after={value} />}
       </details>

@@ -4,8 +4,9 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { asFolder, parseKey, showKey } from "../basics/bytes.js";
 import { useConsole, useWords } from "../context.js";
+import { type Consent, ConsentBox, useConsent } from "../parts/consent.js";
 import { Dialog } from "../parts/dialog.js";
-import { Failure, Notice } from "../parts/notice.js";
+import { Outcome } from "../parts/outcome.js";
 import { ChangeList } from "./change-list.js";
 import type { CopyMode, CopyPlan, CopySource } from "./copy-keys.js";
 import { useCopy } from "./use-copy.js";
@@ -21,19 +22,15 @@ export function CopyDialog({ mode, source, onClose }: CopyDialogProps): JSX.Elem
   const { preferences, whereabouts } = useConsole();
   const title = words.copyTitles[mode](showKey(source.name));
   const [typed, setTyped] = useState(showKey(source.name));
-  const [mayOverwrite, setMayOverwrite] = useState(false);
   const { action, result, error, isPlanning, stage, done, preview, write } = useCopy(title, mode, source);
   const plan = typeof result === "object" ? result : undefined;
   const isStopped = stage === "writing" && !action.isPending;
   const isReady = plan !== undefined && !isStopped;
-  const isAllowed = mayOverwrite || plan?.copies.every(({ current }) => current === undefined);
+  const overwrite = useConsent(plan?.copies.some(({ current }) => current !== undefined) ? plan : undefined);
   const submit = (event: Event): void => {
     event.preventDefault();
     const name = source.kind === "key" ? parseKey(typed) : asFolder(parseKey(typed), preferences.separator.value);
-    if (!isReady) {
-      setMayOverwrite(false);
-      return preview(name);
-    }
+    if (!isReady) return preview(name);
     write(plan, () => {
       onClose();
       whereabouts.go(source.kind === "key" ? { page: "key", key: name } : { page: "folder", prefix: name });
@@ -63,19 +60,20 @@ export function CopyDialog({ mode, source, onClose }: CopyDialogProps): JSX.Elem
           />
         </label>
         {isPlanning && <p class="quiet-text">{words.loading}</p>}
-        {error !== undefined && <Failure error={error} />}
-        {typeof result === "string" && <Notice kind="bad">{words.copyRefusals[result]}</Notice>}
-        {plan !== undefined && stage === "preview" && (
-          <Preview plan={plan} mode={mode} mayOverwrite={mayOverwrite} onOverwrite={setMayOverwrite} />
-        )}
-        {stage === "needsSteps" && <Notice kind="past">{words.copyNeedsSteps}</Notice>}
+        {error !== undefined && <Outcome error={error} isLate />}
+        {typeof result === "string" && <Outcome>{words.copyRefusals[result]}</Outcome>}
+        {plan !== undefined && stage === "preview" && <Preview plan={plan} mode={mode} overwrite={overwrite} />}
+        {stage === "needsSteps" && <Outcome kind="past">{words.copyNeedsSteps}</Outcome>}
         {action.isPending && <progress max={plan?.copies.length} value={done} aria-label={words.writing} />}
-        {isStopped && action.error !== undefined && <Failure error={action.error} />}
-        {isStopped && (done > 0 || action.error === undefined) && (
-          <Notice kind="past">{`${words.copiedCount[mode](done, plan?.copies.length ?? 0)} ${words.copyIncomplete}`}</Notice>
+        {isStopped && (
+          <Outcome kind="past" error={action.error}>
+            {(done > 0 || action.error === undefined) && (
+              <p>{`${words.copiedCount[mode](done, plan?.copies.length ?? 0)} ${words.copyIncomplete}`}</p>
+            )}
+          </Outcome>
         )}
         <div class="actions">
-          <button type="submit" class="button primary" disabled={action.isPending || (isReady && !isAllowed)}>
+          <button type="submit" class="button primary" disabled={action.isPending || (isReady && overwrite.isMissing)}>
             {action.isPending ? words.working : label}
           </button>
           <button type="button" class="button" onClick={close}>
@@ -90,11 +88,10 @@ export function CopyDialog({ mode, source, onClose }: CopyDialogProps): JSX.Elem
 interface PreviewProps {
   readonly plan: CopyPlan;
   readonly mode: CopyMode;
-  readonly mayOverwrite: boolean;
-  readonly onOverwrite: (mayOverwrite: boolean) => void;
+  readonly overwrite: Consent;
 }
 
-function Preview({ plan: { copies }, mode, mayOverwrite, onOverwrite }: PreviewProps): JSX.Element {
+function Preview({ plan: { copies }, mode, overwrite }: PreviewProps): JSX.Element {
   const words = useWords();
   const overwritten = copies.filter(({ current }) => current !== undefined);
   const created = copies.filter(({ current }) => current === undefined);
@@ -105,13 +102,8 @@ function Preview({ plan: { copies }, mode, mayOverwrite, onOverwrite }: PreviewP
         {words.copyPlan(created.length, overwritten.length)} {mode === "rename" && words.renameEffect}{" "}
         {leasedCount > 0 && words.copyLeases(leasedCount)}
       </p>
-      <ChangeList changes={[...overwritten, ...created]} />
-      {overwritten.length > 0 && (
-        <label class="tick warned">
-          <input type="checkbox" checked={mayOverwrite} onChange={() => onOverwrite(!mayOverwrite)} />
-          {words.overwrite(overwritten.length)}
-        </label>
-      )}
+      <ChangeList changes={copies.map((copy) => ({ ...copy, leaseId: copy.from.lease }))} />
+      {overwritten.length > 0 && <ConsentBox consent={overwrite} label={words.overwrite(overwritten.length)} />}
     </>
   );
 }

@@ -61,16 +61,21 @@ export async function planCopy(
   if (sources.some((entry) => renamed(entry) === "")) return "unnamed";
   if (sources.some((entry) => oldNames.has(renamed(entry)))) return "overlap";
   const copies: Copy[] = [];
-  for (let at = 0; at < sources.length; at += stepKeys) {
-    const step = sources.slice(at, at + stepKeys);
-    const currents = await api.getAll(step.map(renamed), signal);
-    copies.push(
-      ...step.map((from, index) => ({ from, key: renamed(from), value: from.value, current: currents[index] })),
-    );
-    bytes += currents.reduce((sum, current) => sum + (current?.value.length ?? 0), 0);
-    if (bytes > planBytesMax) return "tooLarge";
-  }
-  return { source, copies, revision };
+  const targets = sources.map((from) => ({ from, key: renamed(from), value: from.value }));
+  const fits = await inBatches(
+    targets,
+    async (step) => {
+      const currents = await api.getAll(
+        step.map(({ key }) => key),
+        signal,
+      );
+      copies.push(...step.map((copy, index) => ({ ...copy, current: currents[index] })));
+      bytes += currents.reduce((sum, current) => sum + (current?.value.length ?? 0), 0);
+      return bytes <= planBytesMax;
+    },
+    stepKeys,
+  );
+  return fits ? { source, copies, revision } : "tooLarge";
 }
 
 /** Nothing is written unless the result is `written`. The member's limits are not known, so it is left to refuse. */

@@ -9,7 +9,7 @@ import { useConsole, useWords } from "../context.js";
 import { prefixRange } from "../gateway/api.js";
 import { Dialog } from "../parts/dialog.js";
 import { downloadBlob } from "../parts/download.js";
-import { Failure } from "../parts/notice.js";
+import { Outcome } from "../parts/outcome.js";
 
 export interface ExportDialogProps {
   readonly prefix: ByteText;
@@ -42,7 +42,7 @@ export function ExportDialog({ prefix, at, count, onClose }: ExportDialogProps):
   }, []);
   return (
     <Dialog title={words.exporting} onClose={onClose}>
-      {error !== undefined && <Failure error={error} />}
+      {error !== undefined && <Outcome error={error} />}
       <progress max={count} value={done} aria-label={words.exporting} />
       <p>{words.doneOf(formatNumber(done, language), formatNumber(count, language))}</p>
       <div class="actions">

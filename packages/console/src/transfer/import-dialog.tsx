@@ -20,11 +20,14 @@ import { useCell } from "../basics/cell.js";
 import { formatNumber } from "../basics/format.js";
 import { pause } from "../basics/pause.js";
 import { useConsole, useWords } from "../context.js";
+import { UndoHint, type UndoHintProps } from "../keys/undo-hint.js";
 import { Dialog } from "../parts/dialog.js";
-import { Failure, Notice } from "../parts/notice.js";
+import { Failure } from "../parts/notice.js";
+import { Outcome } from "../parts/outcome.js";
 import { useAction } from "../parts/use-action.js";
 import type { Both } from "../words/both.js";
 import { ImportPlan } from "./import-plan.js";
+import { commonFolder } from "./listed-change.js";
 
 interface Choices {
   readonly file: File | undefined;
@@ -53,11 +56,14 @@ export function ImportDialog({ prefix, onClose }: ImportDialogProps): JSX.Elemen
   const [choices, setChoices] = useState<Choices>({ file: undefined, format: undefined, prefix: showKey(prefix) });
   const [policy, setPolicy] = useState<MissingLeasePolicy>("skip");
   const [progress, setProgress] = useState<{ readonly total: number; readonly done: number }>();
+  const [undo, setUndo] = useState({ prefix, revision: 0 });
   const action = useAction(words.importKeys);
   const preview = usePreview(choices);
   const plan = preview.kind === "plan" && progress === undefined ? preview : undefined;
   const total = plan === undefined ? 0 : entriesToWrite(plan.planned, policy).length;
   const write = (planned: readonly Planned[]): void => {
+    const keys = entriesToWrite(planned, policy).map(({ key }) => key);
+    setUndo({ prefix: commonFolder(keys, preferences.separator.value), revision: api.position.value?.revision ?? 0 });
     setProgress({ total, done: 0 });
     action.run((signal) => writeImport(api, planned, { policy, signal }, (done) => setProgress({ total, done })));
   };
@@ -67,15 +73,16 @@ export function ImportDialog({ prefix, onClose }: ImportDialogProps): JSX.Elemen
       {progress === undefined && <Fields choices={choices} format={plan?.file.format} onChange={setChoices} />}
       {preview.kind === "reading" && <p class="quiet-text">{words.loading}</p>}
       {preview.kind === "refused" && (
-        <Notice kind="bad">{words.importRefused(preview.line, preview.cause[language])}</Notice>
+        <Outcome isLate>{words.importRefused(preview.line, preview.cause[language])}</Outcome>
       )}
       {preview.kind === "failed" && <Failure error={preview.error} retry={() => setChoices({ ...choices })} />}
       {plan !== undefined && <ImportPlan {...plan} policy={policy} onPolicy={setPolicy} />}
       {progress !== undefined && action.isPending && (
         <progress max={progress.total} value={progress.done} aria-label={words.writing} />
       )}
-      {action.error !== undefined && <Failure error={action.error} />}
-      {progress !== undefined && !action.isPending && <Written {...progress} />}
+      {progress !== undefined && !action.isPending && (
+        <Written {...progress} error={action.error} undo={{ ...undo, onLeave: onClose }} />
+      )}
       <div class="actions">
         {plan !== undefined && total > 0 && (
           <button type="button" class="button primary" onClick={() => write(plan.planned)}>
@@ -186,9 +193,20 @@ function Fields({ choices, format = choices.format, onChange }: FieldsProps): JS
   );
 }
 
-function Written({ done, total }: { readonly done: number; readonly total: number }): JSX.Element {
+interface WrittenProps {
+  readonly done: number;
+  readonly total: number;
+  readonly error: unknown;
+  readonly undo: UndoHintProps;
+}
+
+function Written({ done, total, error, undo }: WrittenProps): JSX.Element {
   const words = useWords();
   const text = words.writtenCount(done, formatNumber(done, useCell(useConsole().preferences.language)));
-  if (done === total) return <Notice kind="good">{text}</Notice>;
-  return <Notice kind="past">{`${text} ${words.importIncomplete}`}</Notice>;
+  return (
+    <Outcome kind={done === total ? "good" : "past"} error={error}>
+      <p>{done === total ? text : `${text} ${words.importIncomplete}`}</p>
+      {done > 0 && <UndoHint {...undo} />}
+    </Outcome>
+  );
 }

@@ -7,6 +7,7 @@ import { formatNumber } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
 import { Notice } from "../parts/notice.js";
 import { ChangeList } from "./change-list.js";
+import { importedChange } from "./listed-change.js";
 
 export interface ImportPlanProps {
   readonly file: ReadImport;
@@ -49,7 +50,7 @@ export function ImportPlan(props: ImportPlanProps): JSX.Element {
         </Notice>
       ))}
       <MissingLeases {...props} />
-      <ChangeList changes={written} />
+      <ChangeList changes={written.map((entry) => importedChange(entry, policy))} />
     </>
   );
 }

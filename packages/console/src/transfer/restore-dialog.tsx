@@ -7,11 +7,14 @@ import { useCell } from "../basics/cell.js";
 import { formatNumber } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
 import { prefixRange } from "../gateway/api.js";
+import { UndoHint } from "../keys/undo-hint.js";
 import { Dialog } from "../parts/dialog.js";
 import { Failure, Notice } from "../parts/notice.js";
+import { Outcome } from "../parts/outcome.js";
 import { useAction } from "../parts/use-action.js";
 import { useRequest } from "../parts/use-request.js";
-import { ChangeList, changeKind } from "./change-list.js";
+import { ChangeList } from "./change-list.js";
+import { changeKind } from "./listed-change.js";
 import { planRestore, type RestorePlan, writeRestore } from "./restore-folder.js";
 
 export interface RestoreDialogProps {
@@ -33,9 +36,11 @@ export function RestoreDialog({ prefix, revision, onClose }: RestoreDialogProps)
   } = useRequest((signal) => planRestore(api, prefixRange(prefix), revision, signal), [api, prefix, revision]);
   /** Undefined until the user confirms. */
   const [done, setDone] = useState<number>();
+  const [undoRevision, setUndoRevision] = useState(0);
   const changes = plan?.changes ?? [];
   const write = (): void => {
     setDone(0);
+    setUndoRevision(api.position.value?.revision ?? 0);
     action.run((signal) => writeRestore(api, changes, signal, setDone));
   };
   const isComplete = done === changes.length;
@@ -47,14 +52,17 @@ export function RestoreDialog({ prefix, revision, onClose }: RestoreDialogProps)
   return (
     <Dialog title={title} onClose={close} isWide={done === undefined && changes.length > 0}>
       {isWaiting && <p class="quiet-text">{words.loading}</p>}
-      {(error ?? action.error) !== undefined && <Failure error={error ?? action.error} />}
+      {error !== undefined && <Failure error={error} />}
       {!isWaiting && error === undefined && plan === undefined && <Notice kind="bad">{words.restoreTooLarge}</Notice>}
       {plan !== undefined && done === undefined && <Preview plan={plan} />}
       {action.isPending && <progress max={changes.length} value={done} aria-label={words.writing} />}
       {done !== undefined && !action.isPending && (
-        <Notice kind={isComplete ? "good" : "past"}>
-          {words.restoredCount(done)} {!isComplete && words.restoreIncomplete}
-        </Notice>
+        <Outcome kind={isComplete ? "good" : "past"} error={action.error}>
+          <p>
+            {words.restoredCount(done)} {!isComplete && words.restoreIncomplete}
+          </p>
+          {done > 0 && <UndoHint prefix={prefix} revision={undoRevision} onLeave={onClose} />}
+        </Outcome>
       )}
       <div class="actions">
         {done === undefined && changes.length > 0 && (

@@ -3,7 +3,7 @@
  * are left alone: they belong to running clients, and restoring them could hand a lock to a second holder.
  */
 
-import { batches, keysIn } from "@etcd-ts/ctl/transfer";
+import { inBatches, keysIn } from "@etcd-ts/ctl/transfer";
 import type { ByteText } from "../basics/bytes.js";
 import type { KeyRange } from "../basics/ranges.js";
 import type { Api, KeyValue } from "../gateway/api.js";
@@ -56,14 +56,13 @@ export async function planRestore(
 }
 
 /** Returns false if it stopped early: `signal` was aborted, or one of the remaining keys has changed since the plan. */
-export async function writeRestore(
+export function writeRestore(
   api: Pick<Api, "putAll">,
   changes: readonly Restoration[],
   signal: AbortSignal,
   onProgress: (count: number) => void,
 ): Promise<boolean> {
-  let count = 0;
-  for (const batch of batches(changes)) {
+  return inBatches(changes, async (batch, doneCount) => {
     const entries = batch.map(({ key, value, current }) => ({
       key,
       value,
@@ -71,8 +70,7 @@ export async function writeRestore(
       modRevision: current?.modRevision ?? 0,
     }));
     if (signal.aborted || !(await api.putAll(entries))) return false;
-    count += batch.length;
-    onProgress(count);
-  }
-  return true;
+    onProgress(doneCount + batch.length);
+    return true;
+  });
 }

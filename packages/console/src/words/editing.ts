@@ -43,7 +43,7 @@ export const editingWords = {
   ),
   upload: both("Upload file…", "上传文件…"),
   replaceValue: both("Replace…", "替换…"),
-  chooseAnotherExpiry: both("Choose another expiry below, and write again.", "请在下方另选有效期，然后再次写入。"),
+  chooseAnotherExpiry: both("Choose another expiry, and write again.", "请另选有效期，然后再次写入。"),
   binaryNotEditable: both(
     "This value is not UTF-8 text, or contains control characters. It cannot be edited here, and is written byte for byte.",
     "该值不是 UTF-8 文本或含有控制字符，无法在此编辑，将按原样逐字节写入。",
@@ -66,8 +66,16 @@ export const editingWords = {
     "Its lease has changed too; check the expiry below.",
     "其租约也已改变，请检查下方的有效期。",
   ),
+  overwriteChoices: both(
+    {
+      changed: "Overwrite the other client's change",
+      created: "Overwrite the existing key",
+      deleted: "Create the deleted key again",
+    },
+    { changed: "覆盖其他客户端的更改", created: "覆盖已存在的键", deleted: "重新创建已删除的键" },
+  ),
   theirChange: both("What the other client changed", "其他客户端的更改"),
-  yourWrite: both("What writing again would change", "再次写入将产生的更改"),
+  yourWrite: both("What overwriting would change", "覆盖将产生的更改"),
   keepBoth: both("Keep both changes", "保留双方的更改"),
   keepBothHow: both(
     "They touch different lines. You review the result first.",

@@ -560,6 +560,10 @@ export const healthWords = {
     "No member reports backups. Set --backup-url or --backup-dir for that. Backups that etcdctl takes are not shown here.",
     "没有成员报告备份。可通过 --backup-url 或 --backup-dir 启用。etcdctl 执行的备份不会显示在这里。",
   ),
+  backupsUnreported: both(
+    (members: string) => `The state of backups is unknown on members that do not respond: ${members}.`,
+    (members) => `以下成员没有响应，其备份状态未知：${members}。`,
+  ),
   backupIdle: both(
     "The continuous backup is not running: it needs a leader that has --backup-url.",
     "持续备份未运行：需要有设置了 --backup-url 的 leader。",

@@ -23,6 +23,7 @@ export const loadWords = {
     "每个成员只统计自己的客户端。查看其他成员：",
   ),
   prefixDepth: both("Prefix depth", "前缀层级"),
+  loadPaused: both("Paused. These figures are from before the pause.", "已暂停，以下是暂停之前的数据。"),
   measuring: both("Measuring…", "正在统计…"),
   noRequests: both("No requests.", "没有请求。"),
   noLaggingWatchers: both("No watcher is behind.", "没有落后的 watcher。"),
@@ -93,13 +94,29 @@ export const loadWords = {
     {
       columns: { subject: "Applies to", use: "Use and limits", mode: "Mode", violations: "Violations" },
       kinds: { prefix: "Prefix", user: "User" },
-      modes: { enforced: "Enforced", reportOnly: "Report only", invalid: "Invalid, not enforced" },
+      modes: {
+        enforced: "Enforced",
+        reportOnly: "Report only",
+        invalid: "Invalid, not enforced",
+        unmatched: "Matches nobody",
+        certificatesOnly: "Only for a certificate of this name",
+      },
     },
     {
       columns: { subject: "适用于", use: "用量与上限", mode: "模式", violations: "违规次数" },
       kinds: { prefix: "前缀", user: "用户" },
-      modes: { enforced: "强制执行", reportOnly: "仅报告", invalid: "无效，未执行" },
+      modes: {
+        enforced: "强制执行",
+        reportOnly: "仅报告",
+        invalid: "无效，未执行",
+        unmatched: "不匹配任何人",
+        certificatesOnly: "仅对同名证书生效",
+      },
     },
+  ),
+  quotaUnmatched: both(
+    { authDisabled: "Authentication is disabled.", noSuchUser: "There is no such user." },
+    { authDisabled: "身份验证未启用。", noSuchUser: "该用户不存在。" },
   ),
   quotaLimits: both(
     {
@@ -149,6 +166,7 @@ export const loadWords = {
     {
       name: "A name has 1 to 63 letters, digits, dots, underscores or hyphens.",
       user: "Name a user other than root.",
+      prefix: "The prefix of a rule must be UTF-8.",
       size: "give a size such as 1000, 500MB or 2GiB.",
       count: "give a whole number, in digits only.",
       rate: "A rate must be at least 1.",
@@ -159,6 +177,7 @@ export const loadWords = {
     {
       name: "名称由 1 到 63 个字母、数字、点、下划线或连字符组成。",
       user: "请指定 root 以外的用户。",
+      prefix: "规则的前缀必须是 UTF-8。",
       size: "请输入 1000、500MB 或 2GiB 这样的大小。",
       count: "请输入只含数字的整数。",
       rate: "速率至少为 1。",

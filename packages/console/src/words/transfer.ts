@@ -76,6 +76,18 @@ export const transferWords = {
     { skip: "Skip", grant: "Grant a new lease with the same TTL", detach: "Write without a lease, never to expire" },
     { skip: "跳过", grant: "创建 TTL 相同的新租约", detach: "不带租约写入，永不过期" },
   ),
+  leasesLost: both(
+    (count: number) =>
+      count === 1
+        ? "1 existing key loses its lease, and no longer expires with it."
+        : `${count} existing keys lose their leases, and no longer expire with them.`,
+    (count) => `有 ${count} 个现有的键将脱离其租约，不再随之到期。`,
+  ),
+  losesLease: both(
+    (id: string) => `Loses lease ${id}`,
+    (id) => `脱离租约 ${id}`,
+  ),
+  newLease: both("New lease", "新租约"),
   writing: both("Writing", "正在写入"),
   writeCount: both(
     (count: number) => (count === 1 ? "Write 1 key" : `Write ${count} keys`),

@@ -11,7 +11,7 @@ interface Sized {
 }
 
 /** Splits entries into groups that each fit into one transaction. */
-export function* batches<Entry extends Sized>(entries: readonly Entry[]): Generator<readonly Entry[]> {
+function* batches<Entry extends Sized>(entries: readonly Entry[]): Generator<readonly Entry[]> {
   let batch: Entry[] = [];
   let bytes = 0;
   for (const entry of entries) {

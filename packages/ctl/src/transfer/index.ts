@@ -3,7 +3,7 @@
  * The files of this directory run in browsers too, so they use nothing of Node and nothing else of etcdctl.
  */
 
-export { batches, exceedsLimit, inBatches } from "./batches.js";
+export { exceedsLimit, inBatches } from "./batches.js";
 export {
   after,
   asFolder,

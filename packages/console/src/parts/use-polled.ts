@@ -1,3 +1,5 @@
+/** Keeps what a page shows current by reading it again. */
+
 import { useEffect, useState } from "preact/hooks";
 import { pause } from "../basics/pause.js";
 
@@ -6,6 +8,8 @@ export interface Polled<Value> {
   readonly value: Value | undefined;
   /** Of the last attempt. */
   readonly error: unknown;
+  /** Reads at once. */
+  readonly again: () => void;
 }
 
 export interface Polling {
@@ -21,7 +25,8 @@ export function usePolled<Value>(
   { pauseMs, isPaused = false }: Polling,
   inputs: readonly unknown[],
 ): Polled<Value> {
-  const [state, setState] = useState<Polled<Value>>({ value: undefined, error: undefined });
+  const [state, setState] = useState<Omit<Polled<Value>, "again">>({ value: undefined, error: undefined });
+  const [round, setRound] = useState(0);
   useEffect(() => {
     if (isPaused) return undefined;
     const controller = new AbortController();
@@ -40,7 +45,8 @@ export function usePolled<Value>(
       }
     };
     void run();
+    document.addEventListener("visibilitychange", () => document.hidden || setRound(round + 1), { signal });
     return () => controller.abort();
-  }, [isPaused, ...inputs]);
-  return state;
+  }, [isPaused, round, ...inputs]);
+  return { ...state, again: () => setRound((before) => before + 1) };
 }
