@@ -60,6 +60,7 @@ test("a role, a user who has it, and signing in required; who may do less is off
 
   await click(page, "Enable authentication…");
   await page.getByLabel("Password for the new user root").fill("rootpass");
+  await page.getByLabel("Repeat it").fill("rootpass");
   await page.getByRole("dialog").getByRole("button", { name: "Enable authentication…" }).click();
   await page.getByRole("heading", { name: "Sign in" }).waitFor();
 

@@ -1,7 +1,7 @@
 /** Members, their consoles in a browser, and somebody else who works with the same data. */
 
 import { spawn } from "node:child_process";
-import { readFile } from "node:fs/promises";
+import { mkdir, readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -9,7 +9,7 @@ import { connect, type Etcd } from "@etcd-ts/client";
 import type { Browser, BrowserContextOptions, Locator, Page } from "playwright-core";
 import { ourServer } from "../../harness/checks/comparison.js";
 import { Trio } from "../../harness/measurement/trio.js";
-import { Member, splitCommand } from "../../harness/member.js";
+import { type CertificateFiles, Member, splitCommand } from "../../harness/member.js";
 import { freePort } from "../../harness/ports.js";
 import { startChromium } from "../../harness/programs/chromium.js";
 import { foreignPrograms } from "../../harness/repository.js";
@@ -22,6 +22,7 @@ export interface OpenOptions extends BrowserContextOptions {
 export class Desk {
   /** Where the console is, when members have none. */
   #front: string | undefined;
+  #scheme = "http";
   /** The first one leads. */
   readonly members: readonly [Member, ...Member[]];
   readonly other: Etcd;
@@ -55,17 +56,28 @@ export class Desk {
     return Desk.#addFront(desk);
   }
 
+  /**
+   * One member that serves TLS with a certificate that signs itself. Go etcd gets `etcd console` in front of it.
+   * `other` cannot reach it.
+   */
+  static async startOverTls(kind: "ours" | "Go", tls: CertificateFiles, flags: readonly string[]): Promise<Desk> {
+    const command = kind === "Go" ? [join(foreignPrograms, "etcd")] : splitCommand(ourServer);
+    const desk = await Desk.#start(async () => [await Member.start({ name: "console", command, tls, flags })]);
+    desk.#scheme = "https";
+    return kind === "Go" ? Desk.#addFront(desk, [`--cacert=${tls.certificate}`]) : desk;
+  }
+
   /** Three of our members, and `etcd console` in front of them. */
   static async startThreeWithFront(flags: readonly string[] = []): Promise<Desk> {
     return Desk.#addFront(await Desk.startThree(flags));
   }
 
-  static async #addFront(desk: Desk): Promise<Desk> {
+  static async #addFront(desk: Desk, more: readonly string[] = []): Promise<Desk> {
     const address = `127.0.0.1:${await freePort()}`;
     const [program = "", ...words] = splitCommand(ourServer);
-    const endpoints = desk.members.map(({ endpoint }) => `http://${endpoint}`);
+    const endpoints = desk.members.map(({ endpoint }) => `${desk.#scheme}://${endpoint}`);
     // The leader last, so that it has to be found.
-    const flags = [`--endpoints=${endpoints.reverse().join()}`, `--listen-addr=${address}`];
+    const flags = [`--endpoints=${endpoints.reverse().join()}`, `--listen-addr=${address}`, ...more];
     const child = spawn(program, [...words, "console", ...flags], { stdio: ["ignore", "inherit", "pipe"] });
     desk.#closers.push(() => child.kill());
     desk.#front = address;
@@ -88,7 +100,7 @@ export class Desk {
 
   /** `address` is what stands behind `/console/`. */
   async open(address = "", { member = this.members[0], ...options }: OpenOptions = {}): Promise<Page> {
-    const origin = `http://${this.#front ?? member.endpoint}`;
+    const origin = this.#front === undefined ? `${this.#scheme}://${member.endpoint}` : `http://${this.#front}`;
     const context = await this.#browser.newContext({ viewport: { width: 1440, height: 900 }, ...options });
     context.setDefaultTimeout(15_000);
     const page = await context.newPage();
@@ -142,4 +154,23 @@ export async function hindrances(page: Page): Promise<readonly string[]> {
   await page.evaluate(`${await readFile(axePath, "utf8")}; undefined`);
   return page.evaluate(`axe.run().then(({ violations }) =>
     violations.flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => id + ": " + html + " " + failureSummary)))`);
+}
+
+/** The text of the outcome that has the focus and lies wholly in the window; empty if there is none. */
+export function shownOutcome(page: Page): Promise<string> {
+  return page.evaluate(`(() => {
+    const outcome = document.activeElement.closest(".outcome");
+    if (outcome === null) return "";
+    const { left, top, bottom } = outcome.getBoundingClientRect();
+    const isSeen = [top + 2, bottom - 2].every((y) => outcome.contains(document.elementFromPoint(left + 8, y)));
+    return isSeen ? outcome.textContent : "";
+  })()`);
+}
+
+/** Set CONSOLE_SCREENSHOTS to a directory to look at each state. */
+export async function screenshot(page: Page, name: string): Promise<void> {
+  const directory = process.env["CONSOLE_SCREENSHOTS"];
+  if (directory === undefined) return;
+  await mkdir(directory, { recursive: true });
+  await page.screenshot({ path: `${directory}/${name}.png` });
 }

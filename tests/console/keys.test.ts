@@ -156,6 +156,7 @@ test("change it, safely: the first key, a change that somebody else overtakes, a
   expect(await page.locator(".review .removed .diff-text").textContent()).toBe("warn");
   await page.getByLabel("Expires after").check();
   await page.getByLabel("seconds").fill("500");
+  await page.getByLabel("Overwrite the other client's change").check();
   await button(page, "Write").click();
   await page.getByText("8 min").waitFor();
   const written = await keys.get("/app/level");

@@ -1,14 +1,13 @@
 /** What the console shows during each kind of outage, on our members and on Go's. Needs Chromium: see `desk.ts`. */
 
 import { execFile } from "node:child_process";
-import { mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import type { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
-import { Desk, hindrances, memberRow } from "./desk.js";
+import { Desk, hindrances, memberRow, screenshot } from "./desk.js";
 
 const patience = { timeout: 60_000 };
 const heading = (page: Page, name: string) => page.getByRole("heading", { name }).waitFor(patience);
@@ -19,14 +18,6 @@ const healthy = (page: Page) =>
 const row = (page: Page, member: Member) => memberRow(page, member.name);
 const role = (page: Page, member: Member, text: string | RegExp) =>
   row(page, member).locator(".role", { hasText: text }).waitFor(patience);
-
-/** Set CONSOLE_SCREENSHOTS to a directory to look at each state. */
-async function screenshot(page: Page, name: string) {
-  const directory = process.env["CONSOLE_SCREENSHOTS"];
-  if (directory === undefined) return;
-  mkdirSync(directory, { recursive: true });
-  await page.screenshot({ path: `${directory}/${name}.png` });
-}
 
 // The tests of a cluster run in order, and each begins where the one before it ended.
 describe.each(["ours", "Go"])("%s", (kind) => {

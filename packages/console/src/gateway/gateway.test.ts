@@ -59,3 +59,29 @@ test.each([
   const api = await apiOf((_, response) => response.writeHead(500).end(JSON.stringify({ code, message })));
   await expect(api.write("kv/put")).rejects.toMatchObject({ outcome });
 });
+
+test.each([
+  ["etcdserver: revision of auth store is old", "outdated"],
+  ["etcdserver: invalid auth token", "expired"],
+  ["etcdserver: permission denied", "notPermitted"],
+])("%s is reported for a call and a watch, unless the token has been replaced", async (message, refusal) => {
+  const api = await apiOf((_, response) => response.writeHead(400).end(JSON.stringify({ code: 3, message })));
+  const refusals = [];
+  api.gateway.onAccessRefused = (each) => refusals.push(each);
+  api.gateway.token = "present";
+  await expect(api.get("a")).rejects.toThrow(message);
+  for (const token of ["present", "earlier"]) api.gateway.watchRefusal(`rpc error: desc = ${message}`, token);
+  expect(refusals).toEqual([refusal, refusal]);
+});
+
+test("the revision goes back only when the same member reports less than it had before the request", async () => {
+  const api = await apiOf(() => undefined);
+  const note = (revision, member, sentAt) => {
+    api.noteHeader({ revision, member_id: member }, sentAt);
+    return [api.position.value.revision, api.generation.value];
+  };
+  note("9", "1");
+  expect(note("8", "1")).toEqual([9, 0]);
+  expect(note("8", "2", api.position.value)).toEqual([9, 0]);
+  expect(note("3", "1", api.position.value)).toEqual([3, 1]);
+});

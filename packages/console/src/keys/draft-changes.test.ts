@@ -28,3 +28,8 @@ test("a key that is deleted and created again gets its new lease, or none", () =
 test.each([minute, { kind: "forever" }])("the chosen expiry $kind survives a conflict", (lifetime) => {
   expect(conflict({ ...draftOf(entry("7")), lifetime }, entry("8")).lifetime).toEqual(lifetime);
 });
+
+test("a conflict is remembered even if the key is again as it was, and ends with another name", () => {
+  const gone = conflict(conflict(draftOf(undefined), entry("0")), undefined);
+  expect([gone.hasConflict, afterRename(gone, "b").hasConflict]).toEqual([true, false]);
+});

@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
 import { prefixRange, type RangeQuery, type RangeResult } from "../gateway/api.js";
 import { KeyTree } from "./key-tree.js";
+import { refreshPauseMs } from "./use-tree.js";
 
-/** Keys that may change between questions. */
+/** Keys that may change between questions. The revision is their number. */
 function treeOf(keys: Set<string>, start = ""): KeyTree {
   const ask = async ({ start: from, end, limit = 0 }: RangeQuery): Promise<RangeResult> => {
     const inRange = [...keys].sort().filter((key) => key >= from && (end === "\0" || key < end));
@@ -12,7 +13,7 @@ function treeOf(keys: Set<string>, start = ""): KeyTree {
       kvs: kvs.map((key) => ({ ...entry, key })),
       more: kvs.length < inRange.length,
       count: inRange.length,
-      revision: 1,
+      revision: keys.size,
     };
   };
   return new KeyTree(ask, { prefix: "", ranges: [prefixRange(start)], separator: "/", revision: undefined });
@@ -75,4 +76,19 @@ test("a folder that is opened while the rest is still on its way stays open", as
   await tree.start();
   await opened;
   expect(shown(tree).slice(0, 2)).toEqual(["f10/", "  0"]);
+});
+
+test("a tree is as old as its oldest open folder", async () => {
+  const keys = new Set(["a/1", "b/1"]);
+  const tree = treeOf(keys);
+  await tree.start();
+  keys.add("c");
+  await tree.reveal("a/1");
+  expect(tree.revision).toBe(2);
+  await tree.refresh();
+  expect(tree.revision).toBe(3);
+});
+
+test("a refresh that waited through an outage delays the next one by at most 10 s", () => {
+  expect([10, 200, 10_000].map(refreshPauseMs)).toEqual([1500, 4000, 10_000]);
 });

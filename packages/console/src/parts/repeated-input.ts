@@ -11,7 +11,13 @@ export function ignoreRepeatedInput(): void {
     event.stopPropagation();
   };
   const isDecision = ({ target }: Event): boolean => target instanceof Element && target.closest(decisions) !== null;
-  addEventListener("click", (event) => event.detail > 1 && isDecision(event) && ignore(event), { capture: true });
+  // An outcome that the first click has produced keeps the focus, whatever has been scrolled under the pointer.
+  const leavesOutcome = ({ target }: Event): boolean =>
+    document.activeElement?.matches(".outcome") === true && !document.activeElement.contains(target as Node);
+  const onMouse = (event: MouseEvent): void => {
+    if (event.detail > 1 && (isDecision(event) || leavesOutcome(event))) ignore(event);
+  };
+  for (const type of ["mousedown", "click"] as const) addEventListener(type, onMouse, { capture: true });
   addEventListener(
     "keydown",
     (event) => {

@@ -26,7 +26,7 @@ function cluster(past: readonly KeyValue[], present: readonly KeyValue[]) {
   };
 }
 
-test("writing the plan turns any present into the past, across pages and transactions", async () => {
+test("writing the plan turns any present into the past, across pages and with --max-txn-ops=64", async () => {
   const keys = fc.dictionary(
     fc.nat(400).map((number) => `k${number}`),
     fc.constantFrom("", "a", "\0\xff"),
@@ -37,8 +37,8 @@ test("writing the plan turns any present into the past, across pages and transac
     const plan = await planRestore(cluster(entries(past), entries(present)), range, 2, signal);
     const stored = new Map(Object.entries(present));
     const putAll = async (batch: readonly { key: string; value: string | undefined; modRevision: number }[]) => {
-      if (batch.length > 128 || batch.some(({ key, modRevision }) => modRevision !== (stored.has(key) ? 5 : 0)))
-        return false;
+      if (batch.length > 64) throw new Error("too many operations in txn request");
+      if (batch.some(({ key, modRevision }) => modRevision !== (stored.has(key) ? 5 : 0))) return false;
       for (const { key, value } of batch) value === undefined ? stored.delete(key) : stored.set(key, value);
       return true;
     };
