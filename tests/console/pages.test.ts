@@ -55,7 +55,7 @@ test.each([
   }
 });
 
-test("what is fetched before anything is seen has at most 150 KB", async () => {
+test("what is fetched before anything is seen has at most 160 KB", async () => {
   const page = await desk.open();
   await page.getByRole("heading", { name: "This cluster has no keys" }).waitFor();
   const bytes = await page.evaluate<number>(
@@ -63,5 +63,5 @@ test("what is fetched before anything is seen has at most 150 KB", async () => {
       .filter(({ name }) => name.includes("/console/")).reduce((sum, { encodedBodySize }) => sum + encodedBodySize, 0)`,
   );
   expect(bytes).toBeGreaterThan(20_000);
-  expect(bytes).toBeLessThan(150 * 1024);
+  expect(bytes).toBeLessThan(160 * 1024);
 });

@@ -6,7 +6,7 @@ import { mayWrite, readableIn } from "../access/rights.js";
 import { type ByteText, showKey } from "../basics/bytes.js";
 import { useCell } from "../basics/cell.js";
 import { formatNumber } from "../basics/format.js";
-import { allKeys, covers } from "../basics/ranges.js";
+import { covers } from "../basics/ranges.js";
 import { useConsole, useWords } from "../context.js";
 import { prefixRange } from "../gateway/api.js";
 import { Failure, Notice } from "../parts/notice.js";
@@ -57,8 +57,9 @@ export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
     count.again();
     setRound(round + 1);
   };
-  if (rights.readable.length === 0) return <Notice kind="plain">{words.mayReadNothing}</Notice>;
-  const isEmpty = prefix === "" && count.value === 0 && at === undefined;
+  if (readableIn(rights, prefixRange(prefix)).length === 0) return <Notice kind="plain">{words.mayReadNothing}</Notice>;
+  const isAllReadable = covers(rights.readable, prefixRange(prefix));
+  const isEmpty = prefix === "" && isAllReadable && count.value === 0 && at === undefined;
   if (isEmpty && rights.writable.length > 0) {
     return (
       <>
@@ -67,7 +68,7 @@ export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
       </>
     );
   }
-  const all = covers(rights.readable, allKeys) ? words.allKeys : words.keysYouMayRead;
+  const all = isAllReadable ? words.allKeys : words.keysYouMayRead;
   return (
     <article class="folder-view">
       {prefix === "" ? <h1>{all}</h1> : <KeyPath path={prefix} at={at} />}
@@ -75,6 +76,7 @@ export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
       {count.value !== undefined && (
         <p class="count">
           <b>{formatNumber(count.value, language)}</b> {words.keysInHere(count.value)}
+          {!isAllReadable && prefix !== "" && words.thatYouMayRead}
         </p>
       )}
       <FolderActions prefix={prefix} at={at} onTask={setTask} />

@@ -75,7 +75,7 @@ export function KeyView({ name, at, isWritten, onWritten }: KeyViewProps): JSX.E
       <FolderNamedKey name={name} at={at} />
       {seen.error !== undefined && <Failure error={seen.error} />}
       {seen.isInterrupted && <Notice kind="past">{words.keyNotLive}</Notice>}
-      {isWritten && current !== undefined && <Outcome kind="good">{words.keyWritten}</Outcome>}
+      {isWritten && seen.isKnown && <Outcome kind="good">{words.keyWritten}</Outcome>}
       {isThere && current === undefined && <Missing at={at} />}
       {current !== undefined && <Facts current={current} />}
       {isThere && at === undefined && task.kind !== "edit" && (

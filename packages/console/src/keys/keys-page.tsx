@@ -5,6 +5,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { readableIn } from "../access/rights.js";
 import { type ByteText, encodeText, parseKey } from "../basics/bytes.js";
 import { useCell } from "../basics/cell.js";
+import { covers } from "../basics/ranges.js";
 import { useConsole, useWords } from "../context.js";
 import { prefixRange } from "../gateway/api.js";
 import { Icon } from "../parts/icon.js";
@@ -145,10 +146,11 @@ function Tree({ start, at, place, separator, onSearchNames }: TreeProps): JSX.El
     ({ children, next, error }) => children.length === 0 && next === undefined && error === undefined,
   );
   if (!isEmpty) return <TreeView tree={tree} place={place} at={at} />;
-  if (start === "") return <p class="tree-empty">{words.noKeys}</p>;
+  const isAllReadable = covers(rights.readable, prefixRange(parseKey(start)));
+  if (start === "") return <p class="tree-empty">{isAllReadable ? words.noKeys : words.noReadableKeys}</p>;
   return (
     <div class="tree-empty">
-      <p role="status">{words.noKeysBeginSo}</p>
+      <p role="status">{isAllReadable ? words.noKeysBeginSo : words.noReadableKeys}</p>
       <button type="button" class="button" onClick={onSearchNames}>
         {words.searchWithinNames}
       </button>

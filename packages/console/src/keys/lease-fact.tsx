@@ -25,9 +25,9 @@ export function LeaseFact({ id }: { readonly id: string }): JSX.Element {
     <>
       <dt>{words.lease}</dt>
       <dd>
-        {formatId(id)}
+        {formatId(id)}{" "}
         {left !== undefined && left >= 0 && (
-          <span class="quiet-text"> {words.timeLeft(formatSeconds(left, language))}</span>
+          <span class="quiet-text">{words.timeLeft(formatSeconds(left, language))}</span>
         )}
       </dd>
     </>

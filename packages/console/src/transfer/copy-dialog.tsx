@@ -3,6 +3,8 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { asFolder, parseKey, showKey } from "../basics/bytes.js";
+import { useCell } from "../basics/cell.js";
+import { formatNumber } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
 import { type Consent, ConsentBox, useConsent } from "../parts/consent.js";
 import { Dialog } from "../parts/dialog.js";
@@ -91,10 +93,12 @@ interface PreviewProps {
   readonly overwrite: Consent;
 }
 
-function Preview({ plan: { copies }, mode, overwrite }: PreviewProps): JSX.Element {
+function Preview({ plan: { copies, revision }, mode, overwrite }: PreviewProps): JSX.Element {
   const words = useWords();
   const overwritten = copies.filter(({ current }) => current !== undefined);
   const created = copies.filter(({ current }) => current === undefined);
+  const undoRevision = overwritten.reduce((last, { current }) => Math.max(last, current?.modRevision ?? 0), revision);
+  const language = useCell(useConsole().preferences.language);
   const leasedCount = copies.filter(({ from }) => from.lease !== "0").length;
   return (
     <>
@@ -103,7 +107,11 @@ function Preview({ plan: { copies }, mode, overwrite }: PreviewProps): JSX.Eleme
         {leasedCount > 0 && words.copyLeases(leasedCount)}
       </p>
       <ChangeList changes={copies.map((copy) => ({ ...copy, leaseId: copy.from.lease }))} />
-      {overwritten.length > 0 && <ConsentBox consent={overwrite} label={words.overwrite(overwritten.length)} />}
+      {overwritten.length > 0 && (
+        <ConsentBox consent={overwrite} label={words.overwrite(overwritten.length)}>
+          <p>{words.overwrittenKept(formatNumber(undoRevision, language))}</p>
+        </ConsentBox>
+      )}
     </>
   );
 }

@@ -108,6 +108,10 @@ export const editingWords = {
     (count: number) => (count === 1 ? "Overwrite 1 existing key" : `Overwrite ${count} existing keys`),
     (count) => `覆盖 ${count} 个已存在的键`,
   ),
+  overwrittenKept: both(
+    (revision: string) => `Revision ${revision} has the old values until the next compaction.`,
+    (revision) => `下一次压缩之前，旧值仍保留在修订版本 ${revision} 中。`,
+  ),
   copyCount: both(
     {
       copy: (count: number) => (count === 1 ? "Copy 1 key" : `Copy ${count} keys`),
