@@ -562,6 +562,7 @@ const table = {
   ),
   repeatPassword: both("Repeat it", "再输入一次"),
   passwordsDiffer: both("The two passwords differ.", "两次输入的密码不同。"),
+  passwordTooLong: both("A password has at most 72 bytes.", "密码最多 72 字节。"),
   keepRoot: both("Leave root as it is", "保持 root 不变"),
   lockoutRisk: both(
     "If root has no password, or you do not know it, you cannot sign in as root to undo this.",
@@ -593,8 +594,8 @@ const table = {
     (user) => `为 ${user} 设置新密码`,
   ),
   passwordEffect: both(
-    "Clients that use the old one are refused as soon as they sign in again.",
-    "仍使用旧密码的客户端在下次登录时会被拒绝。",
+    "Clients that use the old one are refused as soon as they sign in again. A user that was added with --no-password stays without one.",
+    "仍使用旧密码的客户端在下次登录时会被拒绝。以 --no-password 添加的用户仍然没有密码。",
   ),
   newPassword: both("New password", "新密码"),
   deleteUser: both(

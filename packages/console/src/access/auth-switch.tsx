@@ -1,11 +1,15 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { encodeText } from "../basics/bytes.js";
 import { useCell } from "../basics/cell.js";
 import { servesTls } from "../cluster/member-list.js";
 import { useConsole, useWords } from "../context.js";
 import { notDone } from "../gateway/write-error.js";
 import { ActionDialog, textIn } from "../parts/action-dialog.js";
 import { type Directory, ensureRoot } from "./directory.js";
+
+/** The limit of bcrypt. */
+const passwordBytesMax = 72;
 
 /** Whether the cluster asks who somebody is. */
 export function AuthSwitch({ directory }: { readonly directory: Directory }): JSX.Element {
@@ -50,6 +54,8 @@ function Enable({ directory, onClose }: { readonly directory: Directory; readonl
   const keepsRoot = hasRoot && wantsToKeep;
   const act = async (form: FormData): Promise<void> => {
     if (textIn(form, "password") !== textIn(form, "repeated")) throw notDone(words.passwordsDiffer);
+    // The member would refuse it only after root has been deleted.
+    if (encodeText(textIn(form, "password")).length > passwordBytesMax) throw notDone(words.passwordTooLong);
     await ensureRoot(api, keepsRoot ? undefined : textIn(form, "password"));
     await api.write("auth/enable");
     await session.authChanged();
