@@ -231,7 +231,11 @@ test("the holder of a lock is found among 58 leases, wherever its lease is liste
   await go("#/leases");
   for (const name of [/^one /, /^two /]) {
     await page.getByRole("row", { name }).waitFor();
-    expect(await page.getByRole("row", { name }).getByRole("cell").allTextContents()).toEqual(["holder", "waiter"]);
+    expect(await page.getByRole("row", { name }).getByRole("cell").allTextContents()).toEqual([
+      "holder",
+      "waiter",
+      "Revoke",
+    ]);
   }
 });
 
