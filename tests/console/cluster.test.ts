@@ -176,6 +176,7 @@ test("put it right, on a phone: leadership moved, a member removed, another one 
   const peerUrl = `http://127.0.0.1:${await freePort()}`;
   await page.getByLabel("Name").fill("new");
   await page.getByLabel("Peer URL").fill(peerUrl);
+  await page.getByLabel("Client URL").fill(`http://127.0.0.1:${await freePort()}`);
   await page.getByRole("dialog").getByRole("button", { name: "Add a member" }).click();
   await page.getByText("--initial-cluster-state existing").waitFor();
   const command = await page.getByRole("dialog").locator("pre").textContent();
