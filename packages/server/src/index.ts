@@ -3,4 +3,4 @@
 export { BootstrapError } from "./config/bootstrap-error.js";
 export type { Etcd, StartOptions } from "./embed/embed.js";
 export { type EmbeddedEtcd, type EmbedOptions, startEtcd } from "./embed/embedded.js";
-export { etcdForTests, type TestHooks } from "./embed/test-hooks.js";
+export { etcdForTests, type TestEtcd, type TestHooks } from "./embed/test-hooks.js";
