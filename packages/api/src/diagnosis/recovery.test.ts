@@ -135,9 +135,9 @@ test("the operator is asked to check a URL only if it is taken", () => {
   expect(advice(lost(up("1", 10, voters), up("4", 15)))).not.toContain(diagnosisWords.checkTakenUrls(""));
 });
 
-test("a restore bumps the revision and founds a cluster with a new token", () => {
+test("a restore leaves the revision to the clock, and founds a cluster with a new token", () => {
   const text = advice(lost(up("1", 10), up("4", 15)));
-  expect(text).toContain("etcdutl snapshot restore replica.db --bump-revision=1000000000 --mark-compacted --name=");
+  expect(text).toContain("etcdutl snapshot restore replica.db --name=");
   expect(text).toContain(`--initial-cluster="\${INITIAL_CLUSTER:?}" --initial-cluster-token="\${NEW_TOKEN:?}"`);
 });
 

@@ -152,11 +152,11 @@ test.each([
 test.each([
   ["nobody responds", true, {}],
   ["a quorum runs", false, { 2: running(2) }],
-])("if %s, --force-new-cluster acts, draws a force id and is spent: %s", async (_, acts, statuses) => {
+])("if %s, --force-new-cluster is spent, and acts and draws a force id: %s", async (_, acts, statuses) => {
   const { after, env, ports, forceId } = await start({ flags: forced, statuses });
   expect(await after()).toBe("opened");
   expect(ports.assemble.mock.lastCall[1].forceNewCluster).toBe(acts);
-  expect([(await forceId()) !== "", await env.disk.exists("/data/JOIN.forced")]).toEqual([acts, acts]);
+  expect([(await forceId()) !== "", await env.disk.exists("/data/JOIN.forced")]).toEqual([acts, true]);
 });
 
 test("a process tells the others that it has --force-new-cluster while it asks them", async () => {

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
+import { noteForceFlag, objectionToForce } from "../bootstrap/force-rules.js";
 import { writeLog } from "../bootstrap/testing/memory-member.js";
-import { clearForceSpent, decideOnForce, markForceSpent, objectionToForce } from "./forced-start.js";
+import { confirmForce, forceFactsOf } from "./forced-start.js";
 import { joinParts, outcomeAfter, running, urlOf } from "./testing/join-parts.js";
 
 /** Member 1 starts with the flag. `running` has the others' statuses by id. */
@@ -14,7 +15,10 @@ function isForced({ voters, learners = [], running, isLeftOver = false }) {
     if (status?.claim) return { url: urlOf(id), kind: "starting", claim: { ...claim, ...status.claim } };
     return { url: urlOf(id), ...(status ? { kind: "member", ...claim, ...status } : { kind: "silent" }) };
   });
-  return objectionToForce({ instance: "self", ownUrls: [urlOf(1)], isLeftOver, contacts }) === undefined;
+  return (
+    objectionToForce(forceFactsOf({ instance: "self", ownUrls: [urlOf(1)], wasSet: isLeftOver, contacts })) ===
+    undefined
+  );
 }
 
 const wiped = { kind: "waiting" };
@@ -62,7 +66,7 @@ test("the flag acts only without a quorum, on one member, and once unless most o
   }
 });
 
-const decide = (parts, ms = 400) => outcomeAfter(parts, ms, decideOnForce(parts));
+const decide = (parts, ms = 400) => outcomeAfter(parts, ms, confirmForce(parts));
 const renamed = { clusterName: "other" };
 
 test.each([
@@ -84,9 +88,9 @@ test("only a running quorum ends the wait for other members early", async () => 
 
 test("the flag acts once, and again after a start without it", async () => {
   const parts = joinParts({ 2: wiped }, { forceNewCluster: true });
-  await markForceSpent(parts);
+  await noteForceFlag(parts.env.disk, "/data", { isSet: true });
   expect([await parts.env.disk.list("/data"), await decide(parts)]).toEqual([["JOIN.forced"], false]);
-  await clearForceSpent({ ...parts, config: { dataDir: "/data" } });
+  await noteForceFlag(parts.env.disk, "/data", { isSet: false });
   expect(await decide(parts)).toBe(true);
 });
 
@@ -97,6 +101,6 @@ test.each([
 ])("a left-over flag acts beside wiped founders if the higher ordinals %s: %s", async (_, acts, statuses) => {
   const parts = joinParts({ 0: wiped, 2: wiped, ...statuses }, { forceNewCluster: true });
   parts.join.target = { kind: "domain", scheme: "http", prefix: "m", domain: "test", port: 1 };
-  await markForceSpent(parts);
+  await noteForceFlag(parts.env.disk, "/data", { isSet: true });
   expect(await decide(parts)).toBe(acts);
 });

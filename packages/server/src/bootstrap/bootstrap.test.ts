@@ -7,6 +7,7 @@ import { WalError } from "../storage/wal/errors.js";
 import { openMember } from "./bootstrap.js";
 import {
   adding,
+  checks,
   defaults,
   emptyEntries,
   failWith,
@@ -24,7 +25,13 @@ async function started(entries, flags, checkDatabase) {
   env.random.integer = () => 0;
   await writeLog(env, { entries });
   const failed = vi.fn();
-  const options = { metrics: new MemberMetrics({ extensive: false }), limits: logOptions, failed, checkDatabase };
+  const options = {
+    metrics: new MemberMetrics({ extensive: false }),
+    limits: logOptions,
+    failed,
+    checkDatabase,
+    checks,
+  };
   const opened = await openMember(env, { ...defaults, ...flags }, options);
   opened.member.start();
   await env.clock.advance(10);
@@ -123,7 +130,7 @@ test("a start that is refused releases the data directory", async () => {
   const env = { ...memberEnv(), process: {} };
   await writeDatabase(env, "lmdb-1", { index: 5, isLive: true });
   const metrics = new MemberMetrics({ extensive: false });
-  await expect(openMember(env, defaults, { metrics })).rejects.toThrow("has no write-ahead log");
+  await expect(openMember(env, defaults, { metrics, checks })).rejects.toThrow("has no write-ahead log");
   expect(await env.disk.lock(`${member}/LOCK`)).toBeDefined();
 });
 
@@ -165,7 +172,7 @@ test("a leader that hears from no quorum steps down", async () => {
 test("a founder begins with the committed entry that adds it", async () => {
   const env = { ...memberEnv({ forgets: (path) => /\.wal|\/\d\.tmp$/.test(path) }), process: {} };
   env.random.integer = () => 0;
-  const options = { metrics: new MemberMetrics({ extensive: false }), limits: logOptions, failed: vi.fn() };
+  const options = { metrics: new MemberMetrics({ extensive: false }), limits: logOptions, failed: vi.fn(), checks };
   const opened = await openMember(env, defaults, options);
   expect(opened.member.raftStatus().hardState).toMatchObject({ term: 1, commit: 1 });
 });

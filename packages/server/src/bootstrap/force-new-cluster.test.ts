@@ -1,69 +1,54 @@
 import { EntryType } from "@etcd-ts/raft";
-import { expect, test, vi } from "vitest";
-import { forceNewCluster } from "./force-new-cluster.js";
-import { change, emptyEntries, memberEnv } from "./testing/memory-member.js";
+import { expect, test } from "vitest";
+import { forcedPlan } from "./force-new-cluster.js";
+import { change } from "./testing/memory-member.js";
 
-const numbered = (entries) => entries.map((entry, at) => ({ ...entry, term: 4, index: at + 1 }));
-
-/** Member 1 is forced. `voters` and `learners` are those of its database, which has applied `index`. */
-async function force(
-  { entries = [], commit = entries.length, index = 0, voters = [1n, 2n], learners = [] },
-  warnings = [],
-) {
+/** Member 1 is forced. `voters` and `learners` are those of its database, which has applied index 10 and none of `entries`. */
+function force({ entries = [], committedCount = entries.length, voters = [1n], learners = [] }) {
   const members = [...voters, ...learners].map((id) => ({ id, isLearner: learners.includes(id) }));
-  const opened = { entries: numbered(entries), hardState: { term: 4, vote: 2n, commit }, wal: { save: vi.fn() } };
-  const env = memberEnv();
-  const result = await forceNewCluster(env, opened, {
-    memberId: 1n,
-    clusterId: 7n,
-    applied: { index, members },
-  });
-  warnings.push(...env.logger.at("warn"));
-  return { ...result, saved: opened.wal.save.mock.calls };
+  const member = {
+    ...{ memberId: 1n, clusterId: 7n, members, commit: 10 + committedCount, lastIndex: 20, lastTerm: 3 },
+    entries: entries.map((entry, at) => ({ ...entry, term: 3, index: 11 + at })),
+    highest: { index: 20, term: 4, revision: 15 },
+  };
+  return forcedPlan(member, Date.UTC(2020) + 1e11);
 }
 
-test.each([
-  ["log", { commit: 2, index: 1 }],
-  ["database", { commit: 1, index: 2 }],
-])("saved removals of all others replace the entries after those that the %s knows as committed", async (_, known) => {
-  const entries = numbered([...emptyEntries(2), ...[2n, 3n, 10n].map((id) => change("removeNode", id))]);
-  const hardState = { term: 4, vote: 2n, commit: 5 };
-  const result = await force({ ...known, entries: emptyEntries(7), voters: [3n, 1n, 10n], learners: [2n] });
-  expect(result).toEqual({ entries, hardState, saved: [[hardState, entries.slice(2)]] });
-});
+const plan = { clusterId: "7", source: "1", lastIndex: 20, lastTerm: 3, kept: [], isForced: true };
+const [pair, removal] = [[1n, 2n], change("removeNode", 2n)];
 
 test.each([
-  ["adds a voter", { entries: [change("addNode", 3n)] }, [2n, 3n]],
-  ["adds a learner", { entries: [change("addLearnerNode", 3n)] }, [2n, 3n]],
-  ["updates a member", { entries: [change("updateNode", 2n)] }, [2n]],
-  ["promotes this member", { entries: [change("addNode", 1n)], voters: [2n], learners: [1n] }, [2n]],
-  ["has an uncommitted removal", { entries: [change("removeNode", 2n)], commit: 0 }, [2n]],
-  ["has a removal that the database has refused", { entries: [change("removeNode", 2n)], index: 1 }, [2n]],
-  [
-    "has a request with the bytes of a removal",
-    { entries: [{ ...change("removeNode", 2n), type: EntryType.normal }] },
-    [2n],
-  ],
-  ["has an empty change", { entries: [{ type: EntryType.confChange }] }, [2n]],
-])("exactly the other members are removed if the log %s", async (_, given, ids) => {
-  const [[, removals]] = (await force(given)).saved;
-  expect(removals).toMatchObject(ids.map((id) => change("removeNode", id)));
+  ["its database", { voters: pair, learners: [3n] }],
+  ["its log", { entries: [change("addNode", 2n)] }],
+  ["an uncommitted promotion", { entries: [change("addNode", 2n)], committedCount: 0, learners: [2n] }],
+  ["the table that promotes it", { entries: [change("addNode", 1n)], voters: [2n], learners: [1n] }],
+  ["an update", { voters: pair, entries: [change("updateNode", 2n)] }],
+  ["an uncommitted removal", { voters: pair, entries: [removal], committedCount: 0 }],
+  ["a request with the bytes of a removal", { voters: pair, entries: [{ ...removal, type: EntryType.normal }] }],
+  ["spite of an empty change", { voters: pair, entries: [{ type: EntryType.confChange }] }],
+])("a member with another voter in %s keeps nobody, and jumps by the clock", (_, given) => {
+  expect(force(given)).toEqual({ ...plan, revision: 1e13, index: 0.5e13, term: 1e8 });
 });
 
-test("a forced start points to etcdctl recover", async () => {
-  const warnings = [];
-  await force({}, warnings);
-  expect(warnings).toContainEqual(expect.stringContaining('"etcdctl recover"'));
-});
+test.each([{ learners: [2n] }, { entries: [change("addLearnerNode", 2n)] }])(
+  "the only voter removes its learner without a jump: %#",
+  (given) => {
+    expect(force(given)).toEqual({ ...plan, revision: 0, index: 21, term: 5 });
+  },
+);
 
-test("nothing is written for a member that is already alone", async () => {
-  expect((await force({ entries: [change("removeNode", 2n)] })).saved).toEqual([]);
+test("a member that is already alone has no plan", () => {
+  expect([force({}), force({ voters: pair, entries: [removal] })]).toEqual([undefined, undefined]);
 });
 
 test.each([
   ["a learner", { voters: [2n], learners: [1n] }],
   ["a learner that only the log has", { voters: [2n], entries: [change("addLearnerNode", 1n)] }],
-  ["a removed member", { entries: [change("removeNode", 1n)] }],
-])("%s cannot be forced", async (_, given) => {
-  await expect(force(given)).rejects.toThrow("needs the data of a voting member");
+  [
+    "a learner whose promotion is not committed",
+    { voters: [2n], learners: [1n], entries: [change("addNode", 1n)], committedCount: 0 },
+  ],
+  ["a removed member", { voters: pair, entries: [change("removeNode", 1n)] }],
+])("%s cannot be forced", (_, given) => {
+  expect(() => force(given)).toThrow("needs the data of a voting member");
 });

@@ -83,7 +83,7 @@ describe("a member with a log", () => {
   test.each([
     ["restarts", {}, { first: 6, last: 9, commit: 7 }, ["wal"]],
     ["rebuilds its database", { index: 0 }, { first: 1, last: 9, commit: 7 }, ["wal"]],
-    ["is forced", { flags: forced }, { first: 6, last: 8, commit: 8 }, ["forced-start", "wal"]],
+    ["is about to be forced", { flags: forced }, { first: 6, last: 9, commit: 7 }, ["wal"]],
   ])(
     "keeps its ids, its vote and its committed entries when it %s",
     async (_, given, { first, last, commit }, names) => {
@@ -115,26 +115,10 @@ describe("a member with a log", () => {
     expect((await start(await envWithLog(), { index: 6, voters: [1n], ...given })).memberId).toBe(1n);
   });
 
-  test.each([
-    ["are those of member 2", { flags: { ...flagsOf(2), unsafeRejoin: true } }],
-    ["needs the data of a voting member", { flags: forced, voters: [2n], learners: [1n] }],
-  ])("keeps the evidence of a loss, and notes no forced start, when it is refused with %j", async (message, given) => {
-    const env = await envWithLog();
-    await writeFile(env, `${member}/WAL_LOST`);
-    await expect(start(env, { index: 6, ...given })).rejects.toThrow(message);
-    expect(await env.disk.list(member)).toEqual(["WAL_LOST", "wal"]);
+  test("is refused as another member in spite of --unsafe-rejoin", async () => {
+    const flags = { ...flagsOf(2), unsafeRejoin: true };
+    await expect(start(await envWithLog(), { index: 6, flags })).rejects.toThrow("are those of member 2");
   });
-
-  test.each(["forceNewCluster", "unsafeRejoin"])(
-    "stays out after a loss until it has started once with %s",
-    async (flag) => {
-      const env = await envWithLog();
-      await writeFile(env, `${member}/WAL_LOST`);
-      for (let i = 0; i < 2; i++) await expect(start(env)).rejects.toThrow(LostRecordsError);
-      await (await start(env, { flags: { [flag]: true } })).wal.close();
-      expect((await start(env)).memberId).toBe(1n);
-    },
-  );
 });
 
 describe("a member without a log", () => {

@@ -4,7 +4,9 @@ import { readOwner } from "../storage/backend/owner.js";
 import { unconfirmedRecord, writeDataRecord } from "../storage/data-record.js";
 import { openStorage } from "./open-storage.js";
 import {
+  adding,
   change,
+  checks,
   defaults,
   directories,
   member,
@@ -13,6 +15,7 @@ import {
   ownMetadata,
   storageOptions,
   writeDatabase,
+  writeFile,
   writeGoDatabase,
   writeLog,
 } from "./testing/memory-member.js";
@@ -85,4 +88,36 @@ test.each([
   const error = await open(env).catch((thrown) => thrown);
   expect([error instanceof LostRecordsError, error.message.includes("cannot replace")]).toEqual([isLoss, !isLoss]);
   expect([await env.disk.list(member), env.opened.size]).toEqual([names, 0]);
+});
+
+async function envAfterLoss(entries) {
+  const env = memberEnv();
+  await writeLog(env, { entries });
+  await writeDatabase(env, "lmdb-1", { owner: ownMetadata, isLive: true });
+  await writeFile(env, `${member}/WAL_LOST`);
+  return env;
+}
+
+test("a forced start that is refused keeps the evidence of a loss, and notes nothing", async () => {
+  const env = await envAfterLoss([adding(2n), adding(1n, { isLearner: true })]);
+  await expect(open(env, { forceNewCluster: true })).rejects.toThrow("needs the data of a voting member");
+  expect(await env.disk.list(member)).toEqual(["CURRENT", "WAL_LOST", "lmdb-1", "wal"]);
+});
+
+test.each(["forceNewCluster", "unsafeRejoin"])(
+  "a member stays out after a loss until it has started once with %s",
+  async (flag) => {
+    const env = await envAfterLoss([adding(1n), adding(2n)]);
+    for (let i = 0; i < 2; i++) await expect(open(env)).rejects.toThrow(LostRecordsError);
+    const { log, live } = await open(env, { [flag]: true });
+    await Promise.all([log.wal.close(), live.backend.close()]);
+    expect((await open(env)).log).toMatchObject({ memberId: 1n, clusterId: 7n });
+  },
+);
+
+test("a --force-new-cluster that is ignored does not accept a loss", async () => {
+  const env = await envAfterLoss([adding(1n), adding(2n)]);
+  const options = { ...storageOptions(env), checks: { ...checks, confirmForce: async () => false } };
+  const opening = openStorage(env, { ...defaults, forceNewCluster: true }, directories, options);
+  await expect(opening).rejects.toThrow(LostRecordsError);
 });

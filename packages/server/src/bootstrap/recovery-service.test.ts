@@ -88,7 +88,7 @@ test.each([
 
 test("the clock of etcdctl is used if that of the source is behind", async () => {
   const { service } = await prepare();
-  expect(await service.handle({ ...request, timeMs: Date.UTC(2020) + 1e10 })).toMatchObject({ revision: 1e13 });
+  expect(await service.handle({ ...request, timeMs: Date.UTC(2020) + 1e10 })).toMatchObject({ revision: 1e12 });
 });
 
 test.each([

@@ -6,7 +6,7 @@ import { Wal } from "../storage/wal/wal.js";
 import { DatabaseBehindLogError } from "./matching-snapshot-record.js";
 import { openStorage } from "./open-storage.js";
 import { openWithPlaceholder } from "./placeholder.js";
-import { hasPlan, writePlan } from "./stored-plan.js";
+import { hasPlan, removePlan, writePlan } from "./stored-plan.js";
 import * as testing from "./testing/memory-member.js";
 
 const { adding, change, defaults, directories, member } = testing;
@@ -59,7 +59,8 @@ test.each([
   expect([env.opened.size, await hasPlan(env.disk, member)]).toEqual([0, true]);
   const { state, log } = await open(env);
   expect([log.log.lastIndex(), state.machine.applied.index, state.mvcc.keyCount]).toEqual([5000, 5000, 1]);
-  expect(state.membership.lastRecovery).toMatchObject({ source: "1", keptRevision: 2, revision: 10_000 });
+  expect(state.membership.lastRecovery).toMatchObject({ source: "1", keptRevision: 1, revision: 10_000 });
+  expect([state.mvcc.compactRevision(), state.mvcc.currentRevision()]).toEqual([10_000, 10_001]);
   expect(state.alarms.get(AlarmType.NONE)).toMatchObject([{ memberId: 2n }]);
   expect(env.logger.at("warn")).toEqual([expect.stringContaining("recovered the cluster from this member")]);
   expect(await hasPlan(env.disk, member)).toBe(false);
@@ -84,4 +85,25 @@ test("a source that has lost its database does not go back to its old cluster", 
   const env = await prepare();
   const cause = new DatabaseBehindLogError("lost");
   await expect(openWithPlaceholder(env, defaults, directories, testing.storageOptions(env), cause)).rejects.toBe(cause);
+});
+
+test("a forced start removes all others, and applies what is not known to be committed above its jump", async () => {
+  const env = await prepare({}, requests);
+  await removePlan(env.disk, member);
+  vi.spyOn(env.clock, "wallTime").mockReturnValue(Date.UTC(2020) + 1e11);
+  const forced = { ...defaults, forceNewCluster: true };
+  const { state } = await openStorage(env, forced, directories, testing.storageOptions(env));
+  expect([state.mvcc.compactRevision(), state.mvcc.currentRevision()]).toEqual([1e13, 1e13 + 1]);
+  expect(state.membership.removedIds()).toEqual([2n, 3n, 4n]);
+});
+
+test.each([
+  [10_000, [10_000, 10_000]],
+  [0, [1, -1]],
+])("restored members with a jump to %i all stay voters, and record their restore", async (revision, revisions) => {
+  const restore = { state: "ab", timeMs: 1, ...jump, revision };
+  const { state } = await open(await prepare({ lastIndex: 4, kept: ["2", "3", "4"], revision, restore }, []));
+  expect([state.mvcc.currentRevision(), state.mvcc.compactRevision()]).toEqual(revisions);
+  expect([state.membership.lastRestore, state.membership.lastRecovery]).toEqual([restore, undefined]);
+  expect(state.membership.voters().map(({ id }) => id)).toEqual(expect.arrayContaining([1n, 2n, 3n]));
 });

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { Repository } from "@etcd-ts/backup";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { tableNames } from "../database.js";
+import { readPendingRestore } from "../storage/pending-restore.js";
 import { Wal } from "../storage/wal/wal.js";
 import { restoreFounder } from "./restore-from.js";
 import { readProvenance } from "./restored-history.js";
@@ -16,7 +16,7 @@ function founder() {
   const [dataDir, restoreFrom] = [`${root}/data`, `${root}/backups`];
   mkdirSync(restoreFrom);
   for (const revision of [2, 3]) {
-    const image = goDatabase({ index: revision, revision });
+    const image = goDatabase({ index: revision, revision, value: "v" });
     const name = `2026010${revision}T000000.000Z-7-0000abcd-${revision}-full-${revision}.db`;
     writeFileSync(`${restoreFrom}/${name}`, Buffer.concat([image, env.digest.sha256(image)]));
   }
@@ -50,21 +50,26 @@ function runPeer(env, clusterId, served) {
 test.each([
   [{}, 3],
   [{ restoreRevision: 2 }, 2],
-])("with %j, an empty founder restores revision %i and marks it as compacted", async (flags, revision) => {
+])("with %j, an empty founder restores revision %i and leaves the jump to its first start", async (flags, revision) => {
   const { env, dataDir, restoreFrom, restore } = founder();
   await env.disk.makeDirectory(restoreFrom);
   for (const name of ["member/LOCK", "restore.lock", "restoring/data/interrupted"])
     await writeFile(env, `${dataDir}/${name}`);
-  const open = vi.spyOn(env, "openDatabase");
   await restore(flags);
   expect(await env.disk.list(dataDir)).toEqual(["member"]);
-  expect(await env.disk.list(`${dataDir}/member`)).toEqual(["CURRENT", "lmdb-1", "restored-from", "wal"]);
+  expect(await env.disk.list(`${dataDir}/member`)).toEqual([
+    "CURRENT",
+    "lmdb-1",
+    "pending-restore",
+    "restored-from",
+    "wal",
+  ]);
   expect(await readProvenance(env.disk, `${dataDir}/member`)).toMatchObject({
     predecessor: "0000abcd",
     predecessorRevision: revision,
   });
-  const database = await open.mock.results[0].value;
-  expect(database.get(tableNames.indexOf("meta"), Buffer.from("scheduledCompactRev"))).toBeDefined();
+  const pending = await readPendingRestore(env.disk, `${dataDir}/member`);
+  expect(pending).toMatchObject({ revision, highestRevision: 3, isExact: false });
   expect(await env.disk.lock(`${dataDir}/restore.lock`)).toBeDefined();
 });
 

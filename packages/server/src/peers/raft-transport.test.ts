@@ -36,6 +36,7 @@ function setup() {
     becameActive: () => events.push("active"),
     reportUnreachable: (id) => events.push(`unreachable ${id}`),
     removed: () => events.push("removed"),
+    dialled: () => undefined,
     isRemoved: (id) => id === removedId,
     appliedIndex: () => 12,
     sendSnapshot: (message) => events.push(`send snapshot to ${message.to}`),

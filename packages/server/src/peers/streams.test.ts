@@ -36,7 +36,7 @@ function readerSetup(urls = ["http://two-a", "http://two-b"]) {
       status,
       dialTimeoutMs: 2000,
       silenceMsMax: 5000,
-      removed: () => events.push("removed"),
+      dialled: (refusal) => refusal && events.push(refusal),
     },
     {
       path: "/raft/stream/message/",
@@ -113,7 +113,7 @@ test("a fault while a message is processed is not taken for the peer's", async (
       status: new PeerStatus(clock, logger, 2n, createPeerMetrics()),
       dialTimeoutMs: 2000,
       silenceMsMax: 5000,
-      removed: () => undefined,
+      dialled: () => undefined,
     },
     {
       path: "/raft/stream/message/",

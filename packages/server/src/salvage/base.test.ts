@@ -421,7 +421,7 @@ test.each([
 test("the result continues after a last deletion, compacted, bumped and without the CORRUPT alarm", async () => {
   const { surveyed, rebuilt } = await rebuiltFrom([{ key: [a, b, deletionRow("b", 4)], alarm }]);
   const { alarms, backend, machine } = rebuilt;
-  expect(await bump(surveyed, rebuilt, 1000)).toBe(1004);
+  expect(await bump(surveyed, rebuilt, (last) => last + 1000)).toBe(1004);
   const records = [];
   backend.scanRecords(0, 0, 2000, (main, _sub, isTombstone) => records.push([main, isTombstone]) > 0);
   expect(records).toEqual([

@@ -34,6 +34,8 @@ test.each([
   ["authRoles", root, [damaged(root, "root", "toor")]],
   ["cluster", row("clusterVersion", "10.11.12"), ["v3.6.0", "3.6.0x"].map((text) => row("clusterVersion", text))],
   ["cluster", row("downgrade", "{}"), [row("downgrade", "1")]],
+  ["cluster", row("recovery", "{}"), [row("recovery", "{")]],
+  ["cluster", row("restore", "{}"), [row("restore", "{")]],
   ["lease", lease, [{ ...lease, key: leaseRowKey(8n) }]],
   ["meta", term, [destroyed(term), row("term", new Uint8Array(9))]],
   ["meta", finished, [destroyed(finished), row("finishedCompactRev", new Uint8Array(18))]],

@@ -269,3 +269,31 @@ describe("conf state", () => {
     });
   });
 });
+
+describe("the records of a restore and a recovery", () => {
+  const restore = { state: "ab", timeMs: 1000, index: 50, term: 9, revision: 100 };
+  const facts = { source: "1", keptRevision: 3, revision: 200 };
+  const stored = (backend) => {
+    const membership = new Membership(backend);
+    membership.restore(backend);
+    return [membership.lastRestore, membership.lastRecovery?.revision];
+  };
+
+  it("a restore replaces the recovery of the snapshot's cluster", () => {
+    const { backend, membership } = withMembers(member(1n), member(2n));
+    membership.recover([member(1n)], facts, 2);
+    expect(stored(backend)).toEqual([undefined, 200]);
+    membership.noteRestore(restore);
+    expect(stored(backend)).toEqual([restore, undefined]);
+  });
+
+  it.each([
+    [9, restore],
+    [8, undefined],
+  ])("a recovery after term %i keeps only a restore of this cluster", (lastTerm, kept) => {
+    const { backend, membership } = withMembers(member(1n), member(2n));
+    membership.noteRestore(restore);
+    membership.recover([member(1n)], facts, lastTerm);
+    expect([membership.lastRestore, ...stored(backend)]).toEqual([kept, kept, 200]);
+  });
+});

@@ -51,12 +51,15 @@ export function memberEnv({ forgets = () => false } = {}) {
   };
 }
 
+/** A start that has nothing to settle with other members. */
+export const checks = { hasFreshPlan: true, confirmForce: async () => true, meetRestoredMembers: async () => {} };
+
 export function storageOptions(env) {
   const makeLive = (database) => ({
     database,
     backend: new BufferedBackend({ ...env, database, onFailure: () => {} }),
   });
-  return { log: logOptions, makeLive };
+  return { log: logOptions, makeLive, checks };
 }
 
 export function failWith(code) {

@@ -160,10 +160,30 @@ export const everythingBugs: readonly Bug[] = [
   {
     name: "restored-revision-reused",
     history: "our own: a restore of an earlier state begins at a revision that the store has already",
-    file: "backup/src/founding.ts",
-    find: "bumpAbove(revision, [history, ...others]);",
-    replace: "bumpStep;",
+    file: "server/src/bootstrap/restore-agreement.ts",
+    find: "Math.max(...promises.map(({ highestRevision }) => highestRevision));",
+    replace: "this.#pending.revision;",
+    unitTest: "server/src/bootstrap/restore-agreement.test.ts",
+    replay: undefined,
+  },
+  {
+    name: "restore-without-jump",
+    history:
+      "etcd, and our own: a restored cluster uses revisions again, so a client that resumes its watch misses writes",
+    file: "server/src/bootstrap/restore-agreement.ts",
+    find: "return isExact ? { ...record, index: voters.length + 1, revision: 0 } : record;",
+    replace: "return { ...record, index: voters.length + 1, revision: 0 };",
+    unitTest: "server/src/bootstrap/restore-agreement.test.ts",
     replay: run(11, ["restore"], { ...backedUp, seconds: 90 }),
+  },
+  {
+    name: "forced-start-without-jump",
+    history: "our own: a forced start uses the revisions of the writes that it has lost again",
+    file: "server/src/bootstrap/force-new-cluster.ts",
+    find: "? jumpFrom(highest, [nowMs])",
+    replace: "? { ...jumpFrom(highest, [nowMs]), revision: 0 }",
+    unitTest: "server/src/bootstrap/force-new-cluster.test.ts",
+    replay: undefined,
   },
   {
     name: "twins-share-history",

@@ -53,8 +53,8 @@ export const membershipBugs: readonly Bug[] = [
     name: "removed-leader-stops-at-once",
     history: "our own: a leader that removed itself stops before the other voter knows that this is committed",
     file: "server/src/peers/peer-network.ts",
-    find: "this.#options.env.clock.setTimer(removedDelayMs, () => this.#options.removed());",
-    replace: "this.#options.removed();",
+    find: "this.#options.env.clock.setTimer(removedDelayMs, () => this.#removed());",
+    replace: "this.#removed();",
     replay: { seed: 156, overrides: { ...small, members: 1, operations: ["member-change"], operationIntervalMs: 700 } },
   },
   {
