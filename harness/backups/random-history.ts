@@ -155,7 +155,7 @@ class Run {
     if (history === undefined || recorded === undefined) return;
     const revision = [...recorded.covered][this.#below(recorded.covered.size)] ?? 1;
     const expected = await restoredStateOf(await findRestorePoint(this.#directory, revision, { history }));
-    await this.#subject.restore(this.#directory, `--history=${history}`, `--revision=${revision}`);
+    await this.#subject.restore(this.#directory, `--history=${history}`, `--revision=${revision}`, "--bump-revision=0");
     // A lease that is approximate may be short, and must not expire during the run.
     const short = expected.leases.filter((lease) => lease.endsWith(": 60"));
     assert.deepEqual(await stateOf(this.#subject.client), expected, "a member serves what was restored");

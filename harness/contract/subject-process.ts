@@ -24,14 +24,14 @@ export async function saveSnapshot(member: Member): Promise<string> {
   return path;
 }
 
-/** Replaces a single member's data with a snapshot and starts it again. Its cluster ID stays the same. */
+/** Replaces a single member's data with a snapshot and starts it again. It keeps its cluster ID, and uses revisions again. */
 export async function restore(member: Member, snapshot: string): Promise<void> {
   await member.stop({ force: true });
   rmSync(member.dataDirectory, { recursive: true });
   const peer = `http://${member.host}:${member.peerPort}`;
   await run(subjectCommand("etcdutl"), [
     ...["snapshot", "restore", snapshot, "--data-dir", member.dataDirectory, "--name", member.name],
-    ...["--initial-cluster", `${member.name}=${peer}`, "--initial-advertise-peer-urls", peer],
+    ...["--initial-cluster", `${member.name}=${peer}`, "--initial-advertise-peer-urls", peer, "--bump-revision=0"],
   ]);
   await member.boot();
 }

@@ -37,7 +37,8 @@ test("a directory of 3.5 is refused untouched, and its snapshot restores", async
   const before = files();
   await expect(contentsIn(dataDir)).rejects.toThrow(/etcd 3\.5 or older.*upgrade every member of Go etcd to 3\.6/);
   expect(files()).toEqual(before);
-  expect(etcdutl("snapshot", "restore", `${root}/saved.db`, "--data-dir", `${root}/restored`).status).toBe(0);
+  const words = ["snapshot", "restore", `${root}/saved.db`, "--data-dir", `${root}/restored`, "--bump-revision=0"];
+  expect(etcdutl(...words).status).toBe(0);
   expect(await contentsIn(`${root}/restored`)).toEqual({ ...contents, members: [expect.any(String)] });
 });
 

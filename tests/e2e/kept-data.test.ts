@@ -80,7 +80,7 @@ test.each(readdirSync(snapshots))("snapshot and backups of %s", async (name) => 
     const restored = join(directory, "restored");
     const words = ["snapshot", "restore", join(directory, saved), `--data-dir=${restored}`, "--name=kept"];
     const cluster = ["--initial-cluster=kept=http://127.0.0.1:1", "--initial-advertise-peer-urls=http://127.0.0.1:1"];
-    await runSnapshotCommand([...words, ...cluster]);
+    await runSnapshotCommand([...words, ...cluster, "--bump-revision=0"]);
     // It is another cluster's member now.
     expect(await contentsIn(restored)).toEqual({ ...contents, members: [expect.any(String)] });
     rmSync(restored, { recursive: true });

@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, onTestFinished, test } from "vitest";
+import { clockRevision } from "../../harness/clock-revision.js";
 import { Cluster } from "../../harness/cluster/cluster.js";
 import { flipBitIn } from "../../harness/data-files/damage.js";
 import { etcdutl, fingerprint, flipBitsAt, startFromSnapshot } from "../../harness/programs/tools.js";
@@ -34,6 +35,7 @@ test("damage that would keep the member from starting is not accepted, and a sal
   const inside = `${process.dataDirectory}/salvaged.db`;
   expect(etcdutl("salvage", inside, ...directory).output).toContain("which salvage must not change");
   expect(existsSync(inside)).toBe(false);
+  const lowest = clockRevision();
   const salvage = etcdutl("salvage", file, ...directory);
   expect(salvage).toEqual({
     status: 0,
@@ -54,6 +56,6 @@ test("damage that would keep the member from starting is not accepted, and a sal
     "key=current 2",
     `large=${large} 2`,
   ]);
-  expect(header.revision).toBeGreaterThan(1_000_000_000);
+  expect(header.revision).toBeGreaterThanOrEqual(lowest);
   await expect(kv.get("key", { revision: 3 })).rejects.toThrow("compacted");
 });

@@ -374,6 +374,9 @@ function normalizeText(text: string, step: Omit<Step, "args">): string {
   let result = text
     .replace(ownCommands, "")
     .replace(/^etcd-ts version: .*\n/m, "")
+    // Our restore says which revision the cluster gets, and its help says how that is chosen.
+    .replace(/^(?:When its members start, the|The) new cluster .*\n/m, "")
+    .replace("; 0 keeps it and all history. Without this flag, the clock decides", "")
     .replace(addedFlags, "")
     // Addresses in the trace of a panicking etcdctl.
     .replace(/goroutine 1 \[running\][\s\S]*/, "TRACE")

@@ -212,7 +212,7 @@ describe("Go etcd 3.6", () => {
     await member.start("ours");
     expect(await contentsOf(member)).toEqual(contents);
 
-    succeed(...ours, "snapshot", "restore", file, "--for-go", ...(await member.clearForRestore()));
+    succeed(...ours, "snapshot", "restore", file, "--for-go", "--bump-revision=0", ...(await member.clearForRestore()));
     succeed(...ours, "snapshot", "save", `${file}.3.6`, "--data-dir", member.program.dataDirectory);
     await member.start("go3.6");
     expect(await contentsOf(member)).toEqual(contents);
@@ -256,7 +256,7 @@ describe("Go etcd 3.5", () => {
       [ours, `${file}.stopped`],
       [go36, file],
     ]) {
-      succeed(...tool, "snapshot", "restore", source, ...(await member.clearForRestore()));
+      succeed(...tool, "snapshot", "restore", source, "--bump-revision=0", ...(await member.clearForRestore()));
       await member.start("ours");
       expect(await contentsOf(member)).toEqual(contents);
       await expectVersion([member], "3.7");

@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { clockRevision } from "../../harness/clock-revision.js";
 import { Cluster, commands } from "../../harness/cluster/cluster.js";
 import { flipBitIn } from "../../harness/data-files/damage.js";
 import { Member } from "../../harness/member.js";
@@ -28,8 +29,12 @@ test("a salvaged snapshot has its keys, leases and users in Go etcd", async () =
   await process.stop();
   flipBitIn(process.dataDirectory, large);
   const file = `${output}/salvaged.db`;
+  const lowest = clockRevision();
   expect(etcdutl("salvage", file, "--data-dir", process.dataDirectory).status).toBe(0);
-  expect(runTool([go("etcdutl"), "snapshot", "status", file]).output).toContain(", 1000000003, ");
+  const { revision } = JSON.parse(
+    runTool([go("etcdutl"), "snapshot", "status", file, "-w", "json"]).output.split("\n")[0]!,
+  );
+  expect(revision).toBeGreaterThanOrEqual(lowest);
 
   const directory = ["--data-dir", `${output}/restored`];
   expect(runTool([go("etcdutl"), "snapshot", "restore", file, ...directory]).status).toBe(0);
@@ -42,6 +47,6 @@ test("a salvaged snapshot has its keys, leases and users in Go etcd", async () =
   // The damaged row has come back from the WAL.
   expect(asRoot("get", "large", "-w", "json")).toContain(large.toString("base64"));
   expect(asRoot("lease", "timetolive", "4d", "--keys")).toContain("[leased]");
-  expect(asRoot("put", "new", "v", "-w", "json")).toContain('"revision":1000000004');
+  expect(asRoot("put", "new", "v", "-w", "json")).toContain(`"revision":${revision + 1}`);
   expect(asRoot("get", "leased", "--rev=2")).toContain("compacted");
 });

@@ -7,10 +7,15 @@ import { findRestorePoint, historiesIn, listBackups, Repository, takeBackup } fr
 import { startEtcd } from "@etcd-ts/server";
 import { expect, onTestFinished, test } from "vitest";
 import { runTool, Subject } from "../../harness/backups/subject.js";
+import { clockRevision } from "../../harness/clock-revision.js";
 import { until } from "../../harness/cluster/cluster.js";
 import { freePort } from "../../harness/ports.js";
 
-const step = 1_000_000_000;
+/** Matches the revision of a jump that is made from now on. */
+function jumped() {
+  const lowest = clockRevision();
+  return expect.toSatisfy((revision) => revision >= lowest && revision < 1e14);
+}
 
 /** A member whose key `a` has had the values 2, 3 and 4 at those revisions. `times` has the times of their backups. */
 async function backedUpMember() {
@@ -42,8 +47,9 @@ test("founders restore a time or a revision above all earlier restores, and refu
       ),
     );
   };
+  const first = jumped();
   await found({ "restore-time": times[3] });
-  expect(await state()).toEqual(["3", step + 3]);
+  expect(await state()).toEqual(["3", first]);
   await write("second life");
   const wasRestored = `history ${history} was restored before`;
   await expect(found({ "restore-history": history })).rejects.toThrow(wasRestored);
@@ -52,8 +58,9 @@ test("founders restore a time or a revision above all earlier restores, and refu
     `an earlier one has the time: --restore-history=${history}`,
   );
   await expect(found({ "restore-time": "2999-01-01T00:00:00+0100" })).rejects.toThrow("is in the future");
+  const second = jumped();
   await found({ "restore-history": history, "restore-revision": "2" });
-  expect(await state()).toEqual(["2", 2 * step + 2]);
+  expect(await state()).toEqual(["2", second]);
 });
 
 test("founders go back to the history before a forced start only if they name its revision", async () => {
@@ -64,8 +71,9 @@ test("founders go back to the history before a forced start only if they name it
   const flags = { "restore-from": store, "restore-history": history };
   const found = (more) => subject.wipe().then(() => subject.start({ ...flags, ...more }));
   await expect(found({})).rejects.toThrow(/has ended, and history \w+ has succeeded it.*add --restore-revision=4,/);
+  const revision = jumped();
   await found({ "restore-revision": "4" });
-  expect(await state()).toEqual(["4", step + 4]);
+  expect(await state()).toEqual(["4", revision]);
 });
 
 test("founders restore a cluster that has gone on beside its copy", async () => {
@@ -101,7 +109,7 @@ test("the advice for a leftover history names its successor if the store has no 
     subject.wipe().then(() => subject.start({ "restore-from": store, "backup-url": store, "restore-history": id }));
   await found(history);
   const { id } = await until("a successor", 60_000, async () =>
-    (await historiesIn(store)).find(({ newest }) => newest.last > step),
+    (await historiesIn(store)).find(({ newest }) => newest.last > 4),
   );
   await expect(found(history)).rejects.toThrow(`set --restore-history=${id}`);
   await found(id);
@@ -134,17 +142,16 @@ test("etcdutl starts above all earlier restores, unless it is told otherwise", a
   const { root, store, subject, times, backUp, state, history } = await backedUpMember();
   await subject.restore(store, `--time=${times[3]}`);
   await backUp();
-  expect(await subject.restore(store, `--time=${times[2]}`, `--history=${history}`)).toContain(
-    `revision ${2 * step + 2}`,
-  );
-  expect(await state()).toEqual(["2", 2 * step + 2]);
+  const [, first] = await state();
+  await subject.restore(store, `--time=${times[2]}`, `--history=${history}`);
+  expect(await state()).toEqual(["2", expect.toSatisfy((revision) => revision > first + 1 && first > 4)]);
   await subject.restore(store, `--time=${times[2]}`, `--history=${history}`, "--bump-revision=0");
   expect(await state()).toEqual(["2", 2]);
   const words = ["snapshot", "restore", store, "--time=2999-01-01T00:00:00Z", `--data-dir=${root}/unused`];
   await expect(runTool("etcdutl", ...words)).rejects.toThrow("is in the future");
 });
 
-test("one of several members is not restored to another revision than those that are running already", async () => {
+test("one of several members that is restored after the others have backed up gets their revision", async () => {
   const { root, store, times, history } = await backedUpMember();
   const urls = {
     a: `http://127.0.0.1:${await freePort()}`,
@@ -160,20 +167,16 @@ test("one of several members is not restored to another revision than those that
     return runTool("etcdutl", "snapshot", "restore", store, ...flags.map(([flag, value]) => `--${flag}=${value}`));
   };
   await Promise.all(["a", "b"].map(restore));
-  const members = await Promise.all(
-    ["a", "b"].map((name) =>
-      Subject.start("ours", join(root, name), {
-        ...flagsOf(name),
-        "listen-peer-urls": urls[name],
-        "election-timeout": "1000",
-      }),
-    ),
-  );
-  await takeBackup(members[0].client, store, { fullIntervalMs: 1e12, keptMs: 0, newHistory: "allow" });
-  for (const member of members) await member.stop();
-  await expect(restore("c")).rejects.toThrow(
-    `--bump-revision=${step} to join its members or --bump-revision=${2 * step}`,
-  );
+  const start = async (name) => {
+    const flags = { ...flagsOf(name), "listen-peer-urls": urls[name], "election-timeout": "1000" };
+    const member = await Subject.start("ours", join(root, name), flags);
+    onTestFinished(() => member.stop());
+    return member.client;
+  };
+  const [client] = await Promise.all(["a", "b"].map(start));
+  const { revision } = await takeBackup(client, store, { fullIntervalMs: 1e12, keptMs: 0, newHistory: "allow" });
+  await restore("c");
+  expect(await (await start("c")).kv.get("a")).toMatchObject({ header: { revision }, kvs: [{ modRevision: 3 }] });
 });
 
 test.each([

@@ -203,7 +203,9 @@ test.each(["s3", "file"])("the tools restore a prefix and a time from an encrypt
   await client.kv.delete("app/a");
   await backup(url, recipient);
   expect((await backup("restore", url, "--prefix=app/", time, "--apply")).stdout).toContain("1 keys changed");
-  expect(await subject.restore(url, time, key)).toContain("The new cluster starts at revision 1000000002");
+  expect(await subject.restore(url, time, key)).toContain(
+    "raises the revision from 2 to one that comes from the clock",
+  );
   expect((await subject.client.kv.get("app/a")).kvs).toMatchObject([{ modRevision: 2 }]);
 });
 

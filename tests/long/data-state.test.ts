@@ -239,6 +239,8 @@ test("founders that were restored from one snapshot have one vote", async () => 
     const flags = [`--name=${name}`, `--initial-cluster=${initial}`, `--initial-advertise-peer-urls=${peerUrl}`];
     const file = member === m2 ? right! : wrong!;
     expect(etcdutl("snapshot", "restore", file, `--data-dir=${process.dataDirectory}`, ...flags).status).toBe(0);
+    // Without this file, as after a restore by an earlier release, the founders do not compare their states before they start.
+    rmSync(join(process.dataDirectory, "member/pending-restore"));
   }
   await bootAll(cluster.members);
   await untilMetric(m2, "etcd_ts_data_disputed 1");

@@ -64,7 +64,7 @@ test("status and hashkv tell what the member had", () => {
 });
 
 test("a restored member has the same history, its lease, and another cluster", async () => {
-  const member = await restored("same");
+  const member = await restored("same", "--bump-revision=0");
   const { client, process } = member;
   expect(await stateOf(member)).toEqual(state);
   const { keys } = await client.lease.timeToLive(77n, { keys: true });

@@ -7,13 +7,12 @@ import { findRestorePoint, listBackups, Repository, takeBackup } from "@etcd-ts/
 import { expect, onTestFinished, test } from "vitest";
 import { MockS3, s3Environment } from "../../harness/backups/mock-s3.js";
 import { Subject } from "../../harness/backups/subject.js";
+import { clockRevision } from "../../harness/clock-revision.js";
 import { Cluster, until } from "../../harness/cluster/cluster.js";
 import { memberEnvironment } from "../../harness/member.js";
 
 Object.assign(process.env, s3Environment);
 Object.assign(memberEnvironment, s3Environment);
-
-const bump = 1_000_000_000;
 
 /** A stopped and emptied member whose backups have revisions 2 to 4, each in a file of its own. */
 async function lostMember() {
@@ -48,9 +47,10 @@ test("a member is founded again and again from its latest backup, and keeps data
   mkdirSync(join(subject.dataDirectory, "restoring/data/member"), { recursive: true });
   for (const generation of [1, 2]) {
     // The first start ends before any backup.
+    const lowest = clockRevision();
     await subject.start({ "restore-from": store });
     const { header } = await subject.client.kv.put(`new${generation}`, "");
-    expect(header.revision).toBe(generation * (bump + 1) + 4);
+    expect(header.revision).toBeGreaterThan(lowest);
     ids.add(header.clusterId);
     await subject.stop();
     await subject.start(flags);
@@ -118,8 +118,10 @@ test("three founders agree, one of them late; a member that loses its data later
   await wipe(late);
   await expect(late.process.boot()).rejects.toThrow(`member ${late.name} has served it`);
   await Promise.all([first, second].map(wipe));
+  const lowest = clockRevision();
   await Promise.all([first, second].map(({ process }) => process.boot()));
   const { header } = await first.client.kv.put("e", "newer");
+  expect(header.revision).toBeGreaterThan(lowest);
   // The late founder meets a successor that is still undecided.
   await until("a successor", 60_000, async () => (await listBackups(store))[2]);
   await late.process.boot();
@@ -127,5 +129,5 @@ test("three founders agree, one of them late; a member that loses its data later
   const read = await late.client.kv.get("", { prefix: true });
   expect([read.kvs.length, read.header.clusterId]).toEqual([5, header.clusterId]);
   const point = await Repository.use(store, {}, (backups) => findRestorePoint(backups, undefined));
-  expect([point.history.clusterId, point.revision]).toEqual([header.clusterId, 2 * bump + 6]);
+  expect([point.history.clusterId, point.revision]).toEqual([header.clusterId, header.revision]);
 });

@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import {
   applyPrefixRestore,
-  bumpForRestore,
   ContinuousBackup,
   chainsIn,
+  findFoundingBackup,
   findRestorePoint,
   listBackups,
   planPrefixRestore,
@@ -86,12 +86,13 @@ test("a damaged state file of another history does not prevent a restore", async
   await etcd.close();
   etcd = await startEtcd({ memory: true });
   ({ client } = etcd.client);
-  const { clusterId } = (await client.kv.put("other", "data")).header;
+  await client.kv.put("other", "data");
   const { state } = await backUp({ newHistory: "allow" });
-  const bump = () => Repository.use(directory, {}, (all) => bumpForRestore(all, point, { clusterId, memberCount: 3 }));
-  const before = await bump();
+  const choice = { history: point.history.id, revision: point.revision };
+  const found = () => Repository.use(directory, {}, (all) => findFoundingBackup(all, choice));
+  const { fingerprint } = await found();
   writeFileSync(state!.path, "damaged");
-  expect(await bump()).toBe(before);
+  expect(await found()).toMatchObject({ fingerprint, highestRevision: 2 });
 });
 
 test("a prefix restore that the cluster refuses says how far it came", async () => {

@@ -125,7 +125,7 @@ test("a directory in format 1 goes on in format 2 for the same data, and for no 
   try {
     for (let i = 0; i < 12; i++) await subject.client.kv.put("other", "x");
     await expect(takeBackup(subject.client, directory, options)).rejects.toThrow("has backups of another history");
-    const output = await subject.restore(directory);
+    const output = await subject.restore(directory, "--bump-revision=0");
     expect(output).toContain("Restored revision 10 of an unknown cluster");
     expect(output).toContain("whether authentication is on are approximate");
     expect(await stateOf(subject.client)).toEqual(states.at(-1));
@@ -145,7 +145,7 @@ test("a time in format 1 does not get the users of a later backup as exact", asy
   const [{ newest }] = await historiesIn(directory);
   const subject = await Subject.start("ours", join(root, "data"));
   try {
-    await subject.restore(directory);
+    await subject.restore(directory, "--bump-revision=0");
     await subject.client.auth.roleAdd("later");
     await subject.client.kv.put("d", "1");
     await takeBackup(subject.client, directory, { fullIntervalMs: 1e12, keptMs: 0 });
@@ -162,7 +162,7 @@ test("changes that an earlier release adds in format 1 after a backup in format 
   renameSync(join(directory, name), join(root, name));
   const subject = await Subject.start("ours", join(root, "data"));
   try {
-    await subject.restore(directory);
+    await subject.restore(directory, "--bump-revision=0");
     await takeBackup(subject.client, directory, { fullIntervalMs: 1e12, keptMs: 1e15, newHistory: "refuse" });
   } finally {
     await subject.stop();

@@ -22,6 +22,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import { enableAuth, setAlarm } from "../../../harness/backups/operations.js";
 import { restoredStateOf, stateOf } from "../../../harness/backups/state.js";
 import { runTool, Subject } from "../../../harness/backups/subject.js";
+import { clockRevision } from "../../../harness/clock-revision.js";
 import { until } from "../../../harness/cluster/cluster.js";
 
 let root: string;
@@ -225,7 +226,7 @@ describe("histories", () => {
     await backUp();
     for (let i = 0; i < 2; i++) await put("a", "first life");
     const first = await backUp();
-    await subject.restore(directory, "--revision=2");
+    await subject.restore(directory, "--revision=2", "--bump-revision=0");
     // Its Raft log is as long as that of the first life.
     for (let i = 0; i < 12; i++) await subject.client.auth.status();
     for (let i = 0; i < puts; i++) await put("a", "second life");
@@ -350,13 +351,15 @@ describe("by time", () => {
       `--data-dir=${root}/x`,
     );
     await expect(several).rejects.toThrow("all members must restore the same state: give each --time=20");
+    const lowest = clockRevision();
     const output = await subject.restore(directory, `--time=${file.takenAt.toISOString()}`);
     expect(output).toContain(`as it was at ${file.takenAt.toISOString()}`);
     const state = await stateOf(subject.client);
-    expect(state).toMatchObject({ revision: 1_000_000_002, keys: ["a=1 2 2 1 0"] });
-    expect(await backUp()).toMatchObject({ revision: 1_000_000_002, isNewHistory: true });
+    expect(state).toMatchObject({ compaction: state.revision, keys: ["a=1 2 2 1 0"] });
+    expect(state.revision).toBeGreaterThanOrEqual(lowest);
+    expect(await backUp()).toMatchObject({ revision: state.revision, isNewHistory: true });
     await put("a", "3");
-    expect(await backUp()).toMatchObject({ reason: undefined, file: { first: 1_000_000_003 } });
+    expect(await backUp()).toMatchObject({ reason: undefined, file: { first: state.revision + 1 } });
   });
 });
 
@@ -520,8 +523,8 @@ test("etcdctl backs up, lists and verifies; etcdutl restores a revision with its
     /^History \w+ of cluster \w+, .*\n {2}Revisions 1 to 3, .* 3 files, .*\n {2}Written by a client of member .*\n$/,
   );
 
-  expect(await subject.restore(directory, "--revision=2")).toMatch(
-    /Restored revision 2 of cluster \w+, history \w+, backed up at 20.*Z\nThe state is exact. Authentication is on.\n$/,
+  expect(await subject.restore(directory, "--revision=2", "--bump-revision=0")).toMatch(
+    /Restored revision 2 of cluster \w+, history \w+, backed up at 20.*Z\nThe state is exact. Authentication is on.\nThe new cluster starts at revision 2 with all history, .*\n$/,
   );
   expect(await stateOf(subject.client)).toEqual(then);
   await expect(etcdctl("--user=root:secret", "backup", directory)).rejects.toThrow(/another history.*--new-history/);

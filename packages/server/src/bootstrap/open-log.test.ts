@@ -1,7 +1,6 @@
 import { readdirSync, truncateSync } from "node:fs";
 import { emptyConfState } from "@etcd-ts/raft";
 import { describe, expect, test, vi } from "vitest";
-import { LostRecordsError } from "../config/bootstrap-error.js";
 import { configFromFlags } from "../config/load-config.js";
 import { createNodeEnv } from "../platform/env.js";
 import { describeMetadata } from "../storage/wal/metadata.js";
@@ -9,7 +8,7 @@ import { segmentName } from "../storage/wal/names.js";
 import { withDirectory } from "../storage/wal/testing/directory.js";
 import { loggedMetadata } from "./log-owner.js";
 import { openLog } from "./open-log.js";
-import { defaults, directories, logOptions, member, memberEnv, writeFile, writeLog } from "./testing/memory-member.js";
+import { defaults, directories, logOptions, member, memberEnv, writeLog } from "./testing/memory-member.js";
 
 const env = createNodeEnv({ logLevel: "error" });
 const state = { facts: { description: "the database", applied: { index: 0, term: 0 }, knowsMember: () => false } };

@@ -16,7 +16,7 @@ function founder() {
   const [dataDir, restoreFrom] = [`${root}/data`, `${root}/backups`];
   mkdirSync(restoreFrom);
   for (const revision of [2, 3]) {
-    const image = goDatabase({ index: revision, revision, value: "v" });
+    const image = goDatabase({ index: revision, revision });
     const name = `2026010${revision}T000000.000Z-7-0000abcd-${revision}-full-${revision}.db`;
     writeFileSync(`${restoreFrom}/${name}`, Buffer.concat([image, env.digest.sha256(image)]));
   }
@@ -69,7 +69,7 @@ test.each([
     predecessorRevision: revision,
   });
   const pending = await readPendingRestore(env.disk, `${dataDir}/member`);
-  expect(pending).toMatchObject({ revision, highestRevision: 3, isExact: false });
+  expect(pending).toMatchObject({ highestRevision: 3, isExact: false });
   expect(await env.disk.lock(`${dataDir}/restore.lock`)).toBeDefined();
 });
 
