@@ -90,9 +90,9 @@ test("a damaged state file of another history does not prevent a restore", async
   const { state } = await backUp({ newHistory: "allow" });
   const choice = { history: point.history.id, revision: point.revision };
   const found = () => Repository.use(directory, {}, (all) => findFoundingBackup(all, choice));
-  const { fingerprint } = await found();
+  const { fingerprint, highestRevision } = await found();
   writeFileSync(state!.path, "damaged");
-  expect(await found()).toMatchObject({ fingerprint, highestRevision: 2 });
+  expect(await found()).toMatchObject({ fingerprint, highestRevision });
 });
 
 test("a prefix restore that the cluster refuses says how far it came", async () => {

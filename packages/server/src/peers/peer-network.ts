@@ -3,6 +3,7 @@
  * and those the others make of it. Assembled before the member exists, so the member is attached afterwards.
  */
 
+import { emptyBytes, InternalField } from "@etcd-ts/api";
 import type { Message } from "@etcd-ts/raft";
 import type { Member as ClusterMember, MembershipEffect } from "@etcd-ts/store";
 import type { Env, Listener, ServedRequest } from "../env.js";
@@ -96,6 +97,10 @@ export class PeerNetwork implements PeerTransport {
       silenceMsMax: writeTimeoutMs,
       removed: () => this.#removalReported(0n),
       isFutureVoter: (id) => this.#isFutureVoter?.(id) === true,
+      // Go etcd raises its applied index only with an entry. Until one follows a snapshot that is over 5000 entries ahead, as
+      // after every jump, it refuses its own proposals and never becomes ready. Reading the alarms is an entry without effect.
+      // Source: etcd v3_server.go processInternalRaftRequestOnce.
+      sentToGo: () => this.#member?.propose(InternalField.alarm, emptyBytes, () => {}),
     });
     this.#transport = new RaftTransport({
       clock,

@@ -36,6 +36,8 @@ export interface SnapshotSenderPorts {
   readonly silenceMsMax: number;
   /** The peer says that this member was removed from the cluster. */
   removed(): void;
+  /** A snapshot has arrived at a peer that does not send the headers of etcd-ts. */
+  sentToGo(): void;
   /** Whether a learner is about to become a voter, and so does not wait for other learners. */
   isFutureVoter(id: bigint): boolean;
 }
@@ -130,6 +132,7 @@ export class SnapshotSender {
           this.#repeatsUntilMs.set(message.to, clock.now() + 2 * (clock.now() - beganMs) + releaseDelayMs);
           member.reportSnapshot(message.to, "finish", index);
           clock.setTimer(releaseDelayMs, release);
+          if (!status.supportsRetries) this.#ports.sentToGo();
           return true;
         },
         (error: unknown) => {

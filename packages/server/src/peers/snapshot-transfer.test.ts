@@ -83,7 +83,13 @@ function raftStatus() {
 }
 
 /** Sends a snapshot from member 1 to member 2 over a network that delivers what `alter` makes of it. */
-async function transfer(alter: Alter, clock: Clock = env.clock, accepted = "", intercept = (_request) => undefined) {
+async function transfer(
+  alter: Alter,
+  clock: Clock = env.clock,
+  accepted = "",
+  intercept = (_request) => undefined,
+  { isReceiverGo = false } = {},
+) {
   const membership = new Membership(source);
   const received = new ReceivedSnapshots(env, "member", imageBytesMax);
   const before = await env.disk.list("member");
@@ -128,9 +134,11 @@ async function transfer(alter: Alter, clock: Clock = env.clock, accepted = "", i
     local: { memberId: 1n, clusterId, peerUrls: () => [] },
     ...{ silenceMsMax: 5000, isFutureVoter: () => false },
     removed: () => reports.push("removed"),
+    sentToGo: () => reports.push("sent to Go"),
   });
   const reports: string[] = [];
   const status = new PeerStatus(env.clock, senderLog, 2n, createPeerMetrics());
+  status.supportsRetries = !isReceiverGo;
   const message = createMessage({ type: MessageType.snap, from: 1n, to: 2n, term: 3 });
   const send = () =>
     new Promise<void>((resolve) => {
@@ -354,6 +362,11 @@ test("a snapshot passes a proxy that lets only the POST through", async () => {
     reports: ["finish"],
     reachedRaft: [index],
   });
+});
+
+test("a snapshot for Go etcd is reported, so that an entry can follow it", async () => {
+  const { reports } = await transfer((sent) => sent, env.clock, "", undefined, { isReceiverGo: true });
+  expect(reports).toEqual(["finish", "sent to Go"]);
 });
 
 test("a sender learns of its own removal from the response", async () => {
