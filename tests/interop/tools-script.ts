@@ -321,8 +321,9 @@ const etcdutl: Part = {
       "status",
       "status a b",
       "restore x --bump-revision=5",
-      "restore x --mark-compacted",
     ].map((text) => offline(`snapshot ${text}`)),
+    // Our default jump compacts, so it takes this flag alone.
+    offline("snapshot restore x --mark-compacted", { differs: true }),
     ...[
       "",
       "help",
