@@ -315,13 +315,9 @@ const etcdutl: Part = {
     offline("snapshot restore $DIRECTORY/saved.db --data-dir $DIRECTORY/other --wal-dir $DIRECTORY/wal", {
       differs: true,
     }),
-    ...[
-      "restore",
-      "restore a b",
-      "status",
-      "status a b",
-      "restore x --bump-revision=5",
-    ].map((text) => offline(`snapshot ${text}`)),
+    ...["restore", "restore a b", "status", "status a b", "restore x --bump-revision=5"].map((text) =>
+      offline(`snapshot ${text}`),
+    ),
     // Our default jump compacts, so it takes this flag alone.
     offline("snapshot restore x --mark-compacted", { differs: true }),
     ...[
