@@ -130,7 +130,7 @@ test("dump tells what a member has written, without secrets", async () => {
   await client.kv.put("k1", "dumped");
   await client.auth.userAdd("user", "password");
   const log = run("dump", "log", dataDirectory);
-  expect(log).toMatch(/^ +\d+\t +\d+\tnorm\tput:<key:"k1" value:"dumped">/m);
+  expect(log).toMatch(/^ *\d+\t *\d+\tnorm\tput:<key:"k1" value:"dumped">/m);
   expect(log).toMatch(/auth_user_add:<name:"user" options:<> hashedPassword:"<value removed>">$/m);
   await process.stop();
   expect(run("dump", "db", dataDirectory)).toMatch(/^lease {11}1$/m);
