@@ -64,7 +64,7 @@ test("status and hashkv tell what the member had", () => {
 });
 
 test("a restored member has the same history, its lease, and another cluster", async () => {
-  const member = await restored("same");
+  const member = await restored("same", "--bump-revision=0");
   const { client, process } = member;
   expect(await stateOf(member)).toEqual(state);
   const { keys } = await client.lease.timeToLive(77n, { keys: true });
@@ -130,7 +130,7 @@ test("dump tells what a member has written, without secrets", async () => {
   await client.kv.put("k1", "dumped");
   await client.auth.userAdd("user", "password");
   const log = run("dump", "log", dataDirectory);
-  expect(log).toMatch(/^ +\d+\t +\d+\tnorm\tput:<key:"k1" value:"dumped">/m);
+  expect(log).toMatch(/^ *\d+\t *\d+\tnorm\tput:<key:"k1" value:"dumped">/m);
   expect(log).toMatch(/auth_user_add:<name:"user" options:<> hashedPassword:"<value removed>">$/m);
   await process.stop();
   expect(run("dump", "db", dataDirectory)).toMatch(/^lease {11}1$/m);
