@@ -79,7 +79,7 @@ test("three voters: only root may recover, and no client of the lost writes is m
     .poll(() => readFileSync(`${audit}m1`, "utf8"))
     .toMatch(/"action":"apply".*"user":"root".*"result":"accepted"/);
 
-  await expect.poll(listed).toMatch(/current\)\n {2}Revisions \d{15}/);
+  await expect.poll(listed).toMatch(/current\)\n {2}Revisions \d{14} /);
   expect(await listed()).not.toMatch(/Gap|Problem/);
   expect(await etcdctl("", ["backup", "verify", backups])).toMatchObject({ exit: 0 });
   nodes.restart(m2);

@@ -58,3 +58,6 @@ export const maxLeaseTtlSeconds: number = 9_000_000_000;
 /** `--auth-token-ttl`, seconds, and `--bcrypt-cost`. */
 export const authTokenTtlSeconds: number = 300;
 export const bcryptCost: number = 10;
+
+/** Only the jump of a restore or a recovery raises the Raft index by this much. */
+export const indexJumpMin: number = 1e12;

@@ -6,6 +6,7 @@
  * or the member's own process wrote the history's last file.
  */
 
+import { limits } from "@etcd-ts/api";
 import type { FileHeader, Position } from "@etcd-ts/api/backuppb";
 import { confirms, contradicts, type Finding, silent } from "./proof-check.js";
 import type { MemberJournal } from "./source-member.js";
@@ -64,8 +65,10 @@ export interface EndFacts {
 /** Compares the positions alone, without reading the data. */
 export function checkPositions({ position, journal }: MemberFacts, { position: end, header }: EndFacts): Finding {
   if (position.revision < end.revision) return contradicts("the cluster's revisions have gone back");
+  const entries = position.index - end.index;
   // Each revision takes at least one Raft entry.
-  if (end.index > 0 && position.index > 0 && position.index - end.index < position.revision - end.revision) {
+  const isReset = entries < position.revision - end.revision || entries >= limits.indexJumpMin;
+  if (end.index > 0 && position.index > 0 && isReset) {
     return contradicts("the Raft log has been reset");
   }
   if (position.term !== 0 && position.term < end.term) return contradicts("the Raft term has gone back");

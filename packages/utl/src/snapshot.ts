@@ -66,7 +66,7 @@ const restoreFlags: readonly FlagSpec[] = [
   },
   flag(
     "mark-compacted",
-    "Mark the latest revision after restore as the point of scheduled compaction (required if --bump-revision > 0, disallowed otherwise)",
+    "Mark the latest revision after restore as the point of scheduled compaction (required if --bump-revision > 0, disallowed if it is 0)",
   ),
   {
     name: "revision",

@@ -8,7 +8,7 @@
  */
 
 import { createHash } from "node:crypto";
-import { isEtcdError } from "@etcd-ts/api";
+import { isEtcdError, limits } from "@etcd-ts/api";
 import { type Event, Event_EventType } from "@etcd-ts/api/mvccpb";
 import type { EtcdClient, KeyValue } from "@etcd-ts/client";
 
@@ -17,8 +17,6 @@ export const retryMs = 500;
 export const outageCodes: ReadonlySet<number> = new Set([1, 4, 14, 6, 10]);
 /** Without a log index, such a rise counts as a restore. It is half of the bump that etcd's manual recommends. */
 const unexplainedRiseMax = 500_000_000;
-/** Only a jump by the clock takes a log's index so high. */
-const jumpedIndexMin = 1e12;
 
 /** How far a mirror has come in the history of its source. */
 export interface Progress {
@@ -65,7 +63,7 @@ export function digestOf({ key, modRevision, value }: KeyValue): PutDigest {
 export function restoredRevisionOf({ log }: SourceState): number {
   if (log === undefined) return 0;
   // A jump by the clock sets the index to half of the revision.
-  return Math.max(0, log.revision - log.index) * (log.index < jumpedIndexMin ? 1 : 2);
+  return Math.max(0, log.revision - log.index) * (log.index < limits.indexJumpMin ? 1 : 2);
 }
 
 export class Source {
@@ -180,7 +178,9 @@ function findingInNumbers(copied: Progress, { progress: now, log }: SourceState)
   if (known > now.revision)
     return `the source's revision went back from ${known} to ${now.revision}, as after a restore`;
   const rise = (log?.revision ?? 0) - checked.revision;
-  const outrunsLog = log !== undefined && rise > 0 && rise > log.index - (checked.index ?? 0);
+  const entries = (log?.index ?? 0) - (checked.index ?? 0);
+  // If a restore has raised only the revision, the next jump raises the index by more than the revision.
+  const outrunsLog = rise > 0 && (rise > entries || (checked.index !== undefined && entries >= limits.indexJumpMin));
   const explained = log === undefined || checked.index === undefined ? known : Math.max(known, log.revision);
   if (!outrunsLog && now.revision - explained < unexplainedRiseMax) return undefined;
   return `the source went from revision ${known} to ${now.revision} by a restore, a recovery or a forced start`;

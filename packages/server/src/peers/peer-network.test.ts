@@ -1,15 +1,29 @@
 import { expect, test, vi } from "vitest";
 import { MemberMetrics } from "../metrics/member-metrics.js";
+import { MemoryDisk } from "../storage/memory/memory-disk.js";
 import { PeerNetwork } from "./peer-network.js";
 import { FakeClock, settle } from "./testing/fake-clock.js";
 import { FakeLogger, FakeNetwork } from "./testing/fake-network.js";
 
 function setup(options) {
-  const env = { clock: new FakeClock(), logger: new FakeLogger(), network: new FakeNetwork() };
+  const env = {
+    clock: new FakeClock(),
+    logger: new FakeLogger(),
+    network: new FakeNetwork(),
+    disk: new MemoryDisk({ forgets: () => false }),
+  };
   const metrics = new MemberMetrics({ extensive: false });
   return {
     ...env,
-    peers: new PeerNetwork({ env, metrics, memberId: 1n, clusterId: 9n, advertisedUrls: [], ...options }),
+    peers: new PeerNetwork({
+      env,
+      metrics,
+      memberId: 1n,
+      clusterId: 9n,
+      advertisedUrls: [],
+      memberDirectory: "/member",
+      ...options,
+    }),
   };
 }
 
