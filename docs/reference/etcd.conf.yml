@@ -196,7 +196,7 @@ max-learners: 1
 # Entries kept in the raft log after a snapshot, for slow followers. 0 means the default.
 snapshot-catchup-entries: 5000
 
-# Start as the only member of a new cluster with the existing data. With --join it is ignored while a quorum runs, and when it is left over from an earlier start.
+# Start as the only member of a new cluster with the existing data. It is ignored while a quorum runs, and when it is left over from an earlier start.
 force-new-cluster: false
 
 # Let a voter that has lost its data join as --initial-cluster-state=existing. It has forgotten its votes, so committed data can be lost: remove the member and add it again instead. With --join it also lets a member start at a peer URL that no peer has confirmed.

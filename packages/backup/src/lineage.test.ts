@@ -166,6 +166,7 @@ const at = (index, term, revision) => ({ index, term, revision });
 test.each([
   ["has an entry for each new revision", at(10, 2, 5), at(12, 2, 7), "silent"],
   ["has more new revisions than entries", at(10, 2, 5), at(11, 2, 7), "contradicts"],
+  ["has jumped further in its index than in its revision", at(10, 2, 2e13), at(1e13, 9, 2e13 + 1e6), "contradicts"],
   ["has an earlier revision", at(10, 2, 5), at(12, 2, 4), "contradicts"],
   ["has an earlier term", at(10, 2, 5), at(12, 1, 7), "contradicts"],
   ["does not know its index and term", at(10, 2, 5), at(0, 0, 7), "silent"],

@@ -20,6 +20,7 @@ test.each([
   ["one revision more than entries", copiedAt(100, 110), 201, 210, false],
   ["writes after a recovery", copiedAt(jump, jump / 2), jump + 50, jump / 2 + 50, true],
   ["a second recovery", copiedAt(jump, jump / 2), jump + 1e6, jump / 2 + 5e5, false],
+  ["a recovery after a restore that raised only the revision", copiedAt(jump, 9), jump + 1e6, jump / 2 + 5e5, false],
   ["writes, without a status", copiedAt(100), 1e6, undefined, true],
   ["a bump of a billion, without a status", copiedAt(100), 1e9 + 50, undefined, false],
   ["writes after a checkpoint of 1.5", { source: "a", revision: 100 }, 200, 150, true],
