@@ -161,7 +161,9 @@ test.each(["backup-url", "backup-dir"])(
 test("an emptied cluster becomes current by doctor's command, and one from etcdutl by itself", async () => {
   await put("a").then(() => backUp({}, []));
   const before = await stateOf(subject.client);
-  await subject.wipe().then(() => subject.start({ "backup-url": store }));
+  // With the flag, its first start would wait.
+  await subject.wipe().then(() => subject.start());
+  await restart({ "backup-url": store });
   const { steps } = await doctorSays(subject, "critical", "backup set-current");
   expect(await restored()).toEqual(before);
   await runTool("etcdctl", "backup", "set-current", store, steps[0].commands[1].slice(-8));

@@ -45,6 +45,9 @@ initial-root-password-file: /etc/etcd/root/{{ .Values.auth.key }}
 {{- if .url }}
 backup-url: {{ quote .url }}
 backup-retention: {{ quote .retention }}
+{{- with .abandonHistories }}
+abandon-history: {{ join "," . | quote }}
+{{- end }}
 {{- with .recipients }}
 backup-recipient: {{ join "," . | quote }}
 {{- end }}
@@ -128,6 +131,9 @@ identity: {{ .Values.restore.identitySecret | quote }}
 {{- end -}}
 {{- if and .Values.backup.recipients (not .Values.backup.url) -}}
 {{- fail "backup.recipients has no effect without backup.url: set that, or clear the list" -}}
+{{- end -}}
+{{- if and .Values.backup.abandonHistories (not .Values.backup.url) -}}
+{{- fail "backup.abandonHistories has no effect without backup.url: set that, or clear the list" -}}
 {{- end -}}
 {{- if and .Values.backup.credentialsSecret (not .Values.backup.url) (not .Values.restore.url) -}}
 {{- fail "backup.credentialsSecret has no effect without backup.url or restore.url: set one, or clear the name" -}}

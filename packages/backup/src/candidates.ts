@@ -87,7 +87,8 @@ export function survey(
     const member = await openMember();
     // A restored cluster may begin a history in the store that it was restored from, although it has a new id.
     const isRestored = histories.some(({ id }) => id === writer.predecessor);
-    const policy = isRestored ? "allow" : (writer.newHistory ?? "same-cluster");
+    const isReplacing = replacesAll({ histories, writer });
+    const policy = isRestored || isReplacing ? "allow" : (writer.newHistory ?? "same-cluster");
     const candidates: Candidate[] = [];
     const found: Survey = { histories, standing, member, writer, policy, candidates };
     for (const history of historiesOfCluster(found).reverse()) {
@@ -100,11 +101,19 @@ export function survey(
       const fullHeader = await firstHeader(repository, lastFull.reverse(), signal);
       const known = kind === "closed" ? contradicts(reason) : silent;
       const supersedes = isInLine(standing, id) ? [...ancestryOf(history, histories)].slice(1) : [];
-      candidates.push({ history, header, fullHeader, known, supersedes, position: header?.end ?? positionOf(newest) });
+      const candidate = { history, header, fullHeader, known, supersedes, position: header?.end ?? positionOf(newest) };
+      // A history without keys fits every cluster. If the new one continued it, `--abandon-history` would act again.
+      if (!(isReplacing && isEmpty(candidate))) candidates.push(candidate);
     }
     const late = candidates.filter((each) => judgeOrder(found, each).kind === "late");
     return { ...found, candidates: inOrderOfTrial([...candidates.filter((each) => !late.includes(each)), ...late]) };
   });
+}
+
+/** Whether the operator has given up every history of the store, and the member has written none of them. */
+export function replacesAll({ histories, writer }: Pick<Survey, "histories" | "writer">): boolean {
+  const { replaces = [], lastHistory } = writer;
+  return histories.length > 0 && histories.every(({ id }) => replaces.includes(id) && id !== lastHistory);
 }
 
 function historiesOfCluster({ histories, member }: Survey): History[] {

@@ -1,7 +1,7 @@
 /** Decides whether a writer may begin a history, and records why it began. Only some causes let it become current by itself. */
 
 import { assert } from "@etcd-ts/api";
-import type { Survey } from "./candidates.js";
+import { replacesAll, type Survey } from "./candidates.js";
 import type { History } from "./catalogue.js";
 import { markOf } from "./current/marks.js";
 import { type Cause, maySucceed, type Origin, writeOrigin } from "./current/objects.js";
@@ -117,6 +117,8 @@ async function descentOf(found: Survey, unproven: Beginning["unproven"]): Promis
   const ids = candidates.map(({ history }) => history.id);
   let [event, id]: [Descent["event"], string | undefined] = [restored === undefined ? "none" : "restore", restored];
   if (writer.isForced === true && ids.length > 0) [event, id] = ["force", ids.find((each) => isInLine(standing, each))];
+  // As after a forced start, the operator has chosen this cluster over the backed-up data.
+  else if (restored === undefined && replacesAll(found)) [event, id] = ["force", standing.current?.id];
   else if (unproven !== undefined && unproven.history !== restored) [event, id] = ["proof", unproven.history];
   const [from] = lineOf(standing, id);
   const fitsJournal = event === "proof" && from !== undefined && hasPassed(from, await member.journalAfter(0));

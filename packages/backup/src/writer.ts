@@ -14,6 +14,8 @@ export interface Provenance {
   readonly predecessorMark?: Mark | undefined;
   /** The history that the member has last backed this data directory up into. */
   readonly lastHistory?: string | undefined;
+  /** The histories that the operator has given up for this cluster, with `--abandon-history`. */
+  readonly replaces?: readonly string[] | undefined;
   /** The cluster was started with `--force-new-cluster`, and has not been backed up since. */
   readonly isForced?: boolean | undefined;
 }

@@ -8,10 +8,11 @@ import type { ReportedMember } from "./cluster-state.js";
 /**
  * - `waiting-to-join`: it runs with `--join`, and has no usable data.
  * - `old-log`: the same, and the log in its `--wal-dir` keeps it from restoring a backup.
+ * - `backup-store`: it has no data, and its backup store keeps it from founding an empty cluster.
  * - `identity-in-doubt`: it has a member's files, but must not use them as things stand.
  * - `peer-url-taken`: another member has responded in its place.
  */
-export type AbsenceCode = "waiting-to-join" | "old-log" | "identity-in-doubt" | "peer-url-taken";
+export type AbsenceCode = "waiting-to-join" | "old-log" | "backup-store" | "identity-in-doubt" | "peer-url-taken";
 
 /** A peer port without a member sends the code in this header of its 503 responses. */
 export const absenceHeader = "x-etcd-ts-absence";
@@ -22,7 +23,13 @@ export const waitingOnOldLog: string = `${waitingToJoin} (its --wal-dir has an o
 export const heldAtStart = "it takes no part in the cluster, because its identity is in doubt";
 export const peerUrlTaken = "another member responds at its peer URL";
 
-const absenceCodes: readonly AbsenceCode[] = ["waiting-to-join", "old-log", "identity-in-doubt", "peer-url-taken"];
+const absenceCodes: readonly AbsenceCode[] = [
+  "waiting-to-join",
+  "old-log",
+  "backup-store",
+  "identity-in-doubt",
+  "peer-url-taken",
+];
 
 interface Absence {
   readonly code?: string | undefined;
@@ -36,7 +43,7 @@ export function absenceOf({ code }: Absence): AbsenceCode | undefined {
 
 export function waitsToJoin(absence: Absence): boolean {
   const code = absenceOf(absence);
-  return code === "waiting-to-join" || code === "old-log";
+  return code === "waiting-to-join" || code === "old-log" || code === "backup-store";
 }
 
 /** The member's process runs, but has lost its data. It cannot vote, and a restart does not help it. */

@@ -100,6 +100,13 @@ function waitingAdvice(given: readonly EndpointProbe[]): readonly string[] {
       "If you want no restore, start the members that still have their data, or start these without --restore-from.",
     ];
   }
+  if (given.some(({ code }) => code === "backup-store")) {
+    return [
+      "If the data are on a volume that is not mounted, mount it. If other members have them, start those. If the backup store does not respond, the member's log has the error. The member then goes on by itself.",
+      "If the cluster is lost, start all founders with --restore-from (docs/operations/restore.md#a-new-cluster-from-a-backup).",
+      "To give up the backed-up data and begin with an empty cluster, start all founders with --abandon-history and the ids above (docs/operations/backup-histories.md#begin-anew).",
+    ];
+  }
   return [
     "Start all founders, with the same --join and join token. If the cluster existed before, start its members that have data.",
     "If other members are serving, run doctor with their client URLs to see why this one is not added.",

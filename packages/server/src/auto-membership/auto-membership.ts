@@ -4,6 +4,7 @@
  */
 
 import { assert, heldAtStart, waitingOnOldLog } from "@etcd-ts/api";
+import type { BackupGuard } from "../bootstrap/backup-guard.js";
 import { noteForceFlag } from "../bootstrap/force-rules.js";
 import { OtherLogError } from "../bootstrap/matching-snapshot-record.js";
 import { refuseMisplacedLog } from "../bootstrap/misplaced-log.js";
@@ -32,7 +33,7 @@ import { type Checked, MemberDuties } from "./member-duties.js";
 import { loggedClusterId, memberFiles, setAside } from "./member-files.js";
 import { hasMoved } from "./member-move.js";
 import { type Founding, idOf, type Status, type StatusRequest, tableOf } from "./messages.js";
-import { Newcomer, type NewcomerOptions } from "./newcomer.js";
+import { FilesAppeared, Newcomer, type NewcomerOptions } from "./newcomer.js";
 import { claimOf, ownIdentity } from "./own-identity.js";
 import { type JoinParts, longListenMs, type RunningMember, sleep } from "./parts.js";
 import { SharedPeerPort } from "./shared-peer-port.js";
@@ -44,6 +45,8 @@ export interface OpenPorts<Opened> {
   readonly listenUrls: readonly string[];
   /** Gives a founder its data from a backup, unless it has some. */
   restore(config: MemberConfig): Promise<void>;
+  /** It is undefined if the process may found an empty cluster without looking into a backup store. */
+  readonly guard?: BackupGuard | undefined;
   /** Opens the member, which must not send anything before `open` has resolved. */
   assemble(env: Env, config: MemberConfig, admission: Admission | undefined): Promise<Opened>;
   /** Closes a member that was assembled, but cannot be started. */
@@ -79,7 +82,7 @@ export class AutoMembership {
       refuse: ({ headers }) => {
         parts.callers.noteDial(headers);
         if (this.#restoreObstacle !== undefined) return { code: "old-log", text: waitingOnOldLog };
-        if (this.#newcomer !== undefined) return { code: "waiting-to-join", text: this.#newcomer.description };
+        if (this.#newcomer !== undefined) return this.#newcomer.absence;
         const heldFor = this.#checking?.heldFor;
         if (heldFor === undefined) return { text: stillStarting };
         return { code: "identity-in-doubt", text: `${heldAtStart} (${heldFor})` };
@@ -122,11 +125,17 @@ export class AutoMembership {
       checked.opened.member.autoMembership = () => duties.view;
       return checked.opened;
     } catch (error) {
-      await this.#port.close();
-      throw error;
+      if (!(error instanceof FilesAppeared)) {
+        await this.#port.close();
+        throw error;
+      }
     } finally {
       await lock.release();
     }
+    // A volume that is mounted late covers the lock and the records too.
+    env.logger.log("info", "the member's data have appeared");
+    this.#newcomer = undefined;
+    return this.open(ports);
   }
 
   /** Is called after the member has been started. */
@@ -263,7 +272,7 @@ export class AutoMembership {
     options: NewcomerOptions,
   ): Promise<Checked<Opened>> {
     this.#founding = undefined;
-    this.#newcomer = new Newcomer(this.#parts, options);
+    this.#newcomer = new Newcomer(this.#parts, { ...options, guard: ports.guard });
     await this.#listen(ports);
     return this.#openFirstTime(ports, await this.#newcomer.decide(), { isResumed: false });
   }

@@ -2,6 +2,7 @@
 
 import { waitingToJoin } from "@etcd-ts/api";
 import { shownUrl } from "@etcd-ts/cli";
+import type { BackupGuard } from "../bootstrap/backup-guard.js";
 import { hexId } from "../peers/identity.js";
 import { parseMembers } from "../peers/member-list.js";
 import { founderUrls, higherOrdinalUrls, listsUrl } from "./addresses.js";
@@ -10,8 +11,10 @@ import { isStranger } from "./cluster-name.js";
 import { completedFounding, nextFoundingStep, survivorUrls } from "./founding.js";
 import { drawJoinId } from "./join-id.js";
 import { type AgreedRecord, type Decision, writeRecord } from "./join-record.js";
+import { memberFiles } from "./member-files.js";
 import { type Contact, type Founding, idOf, type MemberStatus, tableOf, type WaitingStatus } from "./messages.js";
 import { advertisedUrls, hasFewFounders, type JoinParts, longListenMs, sleep } from "./parts.js";
+import type { Refusal } from "./shared-peer-port.js";
 
 const reminderMs = 30_000;
 const contactsMax = 32;
@@ -27,7 +30,11 @@ export interface NewcomerOptions {
   readonly agreed?: AgreedRecord | undefined;
   /** Peer URLs to try besides the founders'. */
   readonly contacts?: readonly string[];
+  readonly guard?: BackupGuard | undefined;
 }
+
+/** A process that began without files has found some, so its start must begin again. */
+export class FilesAppeared extends Error {}
 
 export class Newcomer {
   readonly #parts: JoinParts;
@@ -36,6 +43,9 @@ export class Newcomer {
   readonly #firstContacts: readonly string[];
   readonly #formerClusterId: bigint | undefined;
   readonly #forceId: string;
+  readonly #guard: BackupGuard | undefined;
+  /** The last reason to wait that the backup store has given. */
+  #storeReason: string | undefined;
   #id: string;
   #agreed: Founding | undefined;
   /** The members of its cluster in the last round. Until there is one, this process may be a late founder, and does not apply. */
@@ -47,7 +57,8 @@ export class Newcomer {
   #listensUntil = 0;
   #logged = { reason: "", at: 0 };
 
-  constructor(parts: JoinParts, { isEmpty, agreed, contacts = [], formerClusterId, forceId }: NewcomerOptions) {
+  constructor(parts: JoinParts, { isEmpty, agreed, contacts = [], formerClusterId, forceId, guard }: NewcomerOptions) {
+    this.#guard = guard;
     this.#parts = parts;
     this.#isEmpty = isEmpty;
     this.#peerUrls = advertisedUrls(parts);
@@ -79,7 +90,12 @@ export class Newcomer {
     return this.#logged.reason === "" ? waitingToJoin : `${waitingToJoin} (${this.#logged.reason})`;
   }
 
-  /** The decision is durable when this resolves. Rejects with `DiskError`. */
+  get absence(): Refusal {
+    const code = this.#logged.reason === this.#storeReason ? "backup-store" : "waiting-to-join";
+    return { code, text: this.description };
+  }
+
+  /** The decision is durable when this resolves. Rejects with `DiskError` or `FilesAppeared`. */
   async decide(): Promise<Decision> {
     const { env, config, size, intervalMs } = this.#parts;
     this.#listensUntil = env.clock.now() + longListenMs(this.#parts);
@@ -91,6 +107,7 @@ export class Newcomer {
       }
       this.#logWaiting(outcome);
       await sleep(env.clock, intervalMs);
+      if (this.#isEmpty && (await memberFiles(env.disk, config)) !== "none") throw new FilesAppeared();
       await size.refresh();
     }
   }
@@ -230,6 +247,10 @@ export class Newcomer {
         "to join that cluster, start its members and use their join token and --initial-cluster-token; " +
         'if it is another cluster, run "etcdctl member remove" there; if it is left over from a lost cluster, save its data and then stop it'
       );
+    }
+    if (this.#guard !== undefined && !(await this.#guard.allowsFounding())) {
+      this.#storeReason = this.#guard.reportWait();
+      return this.#storeReason;
     }
     if (hasFewFounders(this.#parts) && env.clock.now() < this.#listensUntil) {
       return "all founders are empty; they are fewer than the cluster size, and listen for members of an existing cluster";

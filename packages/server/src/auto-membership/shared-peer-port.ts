@@ -8,11 +8,17 @@ import type { Listener, Network, ServedRequest } from "../env.js";
 
 type Handler = (request: ServedRequest) => void;
 
+export interface Refusal {
+  readonly code?: AbsenceCode;
+  readonly text: string;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
 export interface PeerPortHandlers {
   /** The route that is served with or without a member. */
   readonly ownRoute?: { readonly path: string; serve(request: ServedRequest): void };
   /** Sees the other requests while there is no member, and says why there is none. */
-  refuse(request: ServedRequest): { readonly code?: AbsenceCode; readonly text: string };
+  refuse(request: ServedRequest): Refusal;
   /** Sees the requests that the member gets. */
   observe?(request: ServedRequest): void;
 }
@@ -67,8 +73,8 @@ export class SharedPeerPort {
   }
 
   #refuse(request: ServedRequest): void {
-    const { code, text } = this.#handlers.refuse(request);
-    const headers = { "content-type": "text/plain; charset=utf-8", connection: "close" };
+    const { code, text, headers: own } = this.#handlers.refuse(request);
+    const headers = { "content-type": "text/plain; charset=utf-8", connection: "close", ...own };
     request.respond(503, code === undefined ? headers : { ...headers, [absenceHeader]: code }, `${text}\n`);
   }
 }

@@ -59,6 +59,20 @@ export async function discoverMembers(
   }
 }
 
+/** The peer URLs of the members that have registered, or none if the service does not respond. It closes the service. */
+export async function registeredUrls(service: DiscoveryService, token: string): Promise<readonly string[]> {
+  const found = await service.read(`${prefixOf(token)}/members`, { isPrefix: true }).catch(() => undefined);
+  service.close();
+  return (found?.rows ?? []).flatMap(({ value }) => {
+    const parsed = parseInitialCluster(value.trim());
+    return parsed.kind === "invalid" ? [] : [...parsed.cluster.values()].flat();
+  });
+}
+
+function prefixOf(token: string): string {
+  return `/_etcd/registry/${token}`;
+}
+
 /** A failure that retrying cannot fix. */
 class DiscoveryFault extends Error {}
 
@@ -72,7 +86,7 @@ class Discovery {
   #retries = 0;
 
   constructor(env: Pick<Env, "clock" | "logger">, service: DiscoveryService, options: DiscoveryOptions) {
-    const prefix = `/_etcd/registry/${options.token}`;
+    const prefix = prefixOf(options.token);
     this.#env = env;
     this.#service = service;
     this.#own = options.own;

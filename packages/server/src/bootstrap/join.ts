@@ -32,26 +32,49 @@ const bootstrapTimeoutMs = 1000;
 const surveyTimeoutMs = 2000;
 const responseBytesMax = 16 * 1024 * 1024;
 
+/** A member that waits for a majority of the restored members sends this header with its 503 responses. */
+export const restoredHeader = "x-etcd-ts-restored";
+
+interface FetchOptions {
+  readonly timeoutMs: number;
+  readonly logsFailures: boolean;
+}
+
 /** Tries the URLs in order, and uses the first response. Undefined if none responds. */
 export async function fetchCluster(
   env: Pick<Env, "logger" | "network">,
   urls: readonly string[],
-  options: { readonly timeoutMs: number; readonly logsFailures: boolean } = { timeoutMs, logsFailures: true },
+  options: FetchOptions = { timeoutMs, logsFailures: true },
 ): Promise<ExistingCluster | undefined> {
   for (const url of urls) {
-    const response = await env.network
-      .post({ url: `${url}/members`, method: "GET", headers: {}, timeoutMs: options.timeoutMs, responseBytesMax })
-      .catch((error: unknown) => {
-        const fields = { address: `${shownUrl(url)}/members`, error: String(error) };
-        if (options.logsFailures) env.logger.log("warn", "failed to get cluster response", fields);
-        return undefined;
-      });
-    const clusterId = parseHexId(response?.headers["x-etcd-cluster-id"]);
-    const members = response?.status === 200 ? parseMembers(response.body) : undefined;
-    if (clusterId !== undefined && members !== undefined)
-      return { clusterId, members, restoreId: response?.headers[restoreHeader] };
+    const { cluster } = await askForMembers(env, url, options);
+    if (cluster !== undefined) return cluster;
   }
   return undefined;
+}
+
+async function askForMembers(
+  env: Pick<Env, "logger" | "network">,
+  url: string,
+  options: FetchOptions,
+): Promise<{ readonly url: string; readonly cluster?: ExistingCluster; readonly isRestored?: boolean }> {
+  const response = await env.network
+    .post({ url: `${url}/members`, method: "GET", headers: {}, timeoutMs: options.timeoutMs, responseBytesMax })
+    .catch((error: unknown) => {
+      const fields = { address: `${shownUrl(url)}/members`, error: String(error) };
+      if (options.logsFailures) env.logger.log("warn", "failed to get cluster response", fields);
+      return undefined;
+    });
+  const clusterId = parseHexId(response?.headers["x-etcd-cluster-id"]);
+  const members = response?.status === 200 ? parseMembers(response.body) : undefined;
+  if (clusterId === undefined || members === undefined)
+    return { url, isRestored: response?.headers[restoredHeader] !== undefined };
+  return { url, cluster: { clusterId, members, restoreId: response?.headers[restoreHeader] } };
+}
+
+/** A member announces its client URLs through the log, so the cluster has had a quorum. */
+export function hasServed({ members }: ExistingCluster): boolean {
+  return members.some(({ clientUrls }) => clientUrls.length > 0);
 }
 
 /** Asks all URLs at once, and returns the responses that arrive in time. */
@@ -65,7 +88,7 @@ export async function fetchClusters(
 }
 
 /** The peer URLs of the other members, sorted. */
-function otherUrls(cluster: InitialCluster, name: string): readonly string[] {
+export function otherUrls(cluster: InitialCluster, name: string): readonly string[] {
   return [...cluster]
     .filter(([other]) => other !== name)
     .flatMap(([, urls]) => urls)
@@ -74,17 +97,23 @@ function otherUrls(cluster: InitialCluster, name: string): readonly string[] {
 
 /**
  * Refuses a first start when the others know this member already, with the URLs that it announced: it has lost its
- * data, and must not vote again as if it had never voted. Rejects with `BootstrapError`.
+ * data, and must not vote again as if it had never voted. It also refuses beside a restored member that waits for a
+ * majority, because the empty founders might form one. Rejects with `BootstrapError`.
  */
 export async function checkNotBootstrapped(env: Env, self: Member, cluster: InitialCluster): Promise<void> {
   const options = { timeoutMs: bootstrapTimeoutMs, logsFailures: false };
-  const existing = await fetchCluster(env, otherUrls(cluster, self.name), options);
-  const known = existing?.members.find(({ id }) => id === self.id);
-  if (known === undefined || known.clientUrls.length === 0) return;
+  const responses = await Promise.all(otherUrls(cluster, self.name).map((url) => askForMembers(env, url, options)));
+  const running = responses.flatMap((each) => each.cluster ?? []);
+  if (running.some(({ members }) => members.some(({ id, clientUrls }) => id === self.id && clientUrls.length > 0))) {
+    const finding = `member ${hexId(self.id)} has already been bootstrapped, but has no data here`;
+    throw new BootstrapError(withAdvice(finding, `check --data-dir and --wal-dir; ${replaceOrRestore}`));
+  }
+  const restored = responses.find(({ isRestored }) => isRestored);
+  if (restored === undefined || running.some(hasServed)) return;
   throw new BootstrapError(
     withAdvice(
-      `member ${hexId(self.id)} has already been bootstrapped, but has no data here`,
-      `check --data-dir and --wal-dir; ${replaceOrRestore}`,
+      `this member has no data, but the member at ${shownUrl(restored.url)} was restored and waits for a majority`,
+      "restore this member from the same snapshot or backup, or check --data-dir; to found an empty cluster, stop and empty that member",
     ),
   );
 }

@@ -230,17 +230,26 @@ async function firstCluster(
 ): Promise<NewCluster> {
   const { name, discovery } = config;
   const advertisedPeerUrls = config.initialAdvertisePeerUrls.map((url) => url.text);
-  const own = advertisedPeerUrls.map((url) => `${name}=${url}`).join(",");
-  const initialCluster = discovery === undefined ? config.initialCluster : own;
+  const { initialCluster, token } = firstMembers(config);
   const flags = { name, initialCluster, advertisedPeerUrls };
   // With `--join` the list is a recorded founding, and the check of the identity decides whether its founder may move.
   const cluster = config.join === undefined ? await checkedInitialCluster(env, flags) : localCluster(flags);
-  const local = { name, token: discovery?.token ?? config.initialClusterToken };
+  const local = { name, token };
   const alone = newCluster(env.digest, cluster, local);
   await checkNotBootstrapped(env, alone.self, cluster);
   if (discovery === undefined || connectDiscovery === undefined) return alone;
   env.logger.log("info", "Bootstrapping cluster using v3 discovery.");
-  const options = { token: discovery.token, memberId: alone.self.id, own };
+  const options = { token, memberId: alone.self.id, own: initialCluster };
   const found = await discoverMembers(env, connectDiscovery(discovery), options);
-  return newCluster(env.digest, localCluster({ name, initialCluster: found }), local);
+  const discovered = localCluster({ name, initialCluster: found });
+  await checkNotBootstrapped(env, alone.self, discovered);
+  return newCluster(env.digest, discovered, local);
+}
+
+/** The founders that the flags name, and the token of their ids. With discovery, that is only this member. */
+export function firstMembers(config: MemberConfig): { readonly initialCluster: string; readonly token: string } {
+  const { name, discovery, initialAdvertisePeerUrls } = config;
+  if (discovery === undefined) return { initialCluster: config.initialCluster, token: config.initialClusterToken };
+  const initialCluster = initialAdvertisePeerUrls.map(({ text }) => `${name}=${text}`).join(",");
+  return { initialCluster, token: discovery.token };
 }

@@ -8,7 +8,7 @@ import { decodeMetadata } from "@etcd-ts/api/etcdserverpb";
 import { parseInitialCluster } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
-import type { Env } from "../env.js";
+import type { Disk, Env } from "../env.js";
 import { hexId } from "../peers/identity.js";
 import { withAdvice } from "../storage/recovery-advice.js";
 import { describeMetadata } from "../storage/wal/metadata.js";
@@ -27,10 +27,14 @@ export interface OrphanedLog {
 /** A start that has got no database leaves other files, such as the lock. */
 const dataNames = /^(CURRENT|lmdb-\d+|snap)$/;
 
+export async function hasDatabaseFiles(disk: Disk, dataDir: string): Promise<boolean> {
+  return (await disk.list(`${dataDir}/member`)).some((name) => dataNames.test(name));
+}
+
 /** Warns of the log that it finds. */
 export async function findOrphanedLog(env: Env, { dataDir, walDir }: MemberConfig): Promise<OrphanedLog | undefined> {
   if (walDir === undefined || !(await Wal.exists(env.disk, walDir))) return undefined;
-  if ((await env.disk.list(`${dataDir}/member`)).some((name) => dataNames.test(name))) return undefined;
+  if (await hasDatabaseFiles(env.disk, dataDir)) return undefined;
   const metadata = await loggedMetadata(env, walDir);
   const owner = metadata === undefined ? "an unknown member" : describeMetadata(metadata);
   const finding = `${dataDir} has no data, but ${walDir} has the write-ahead log of ${owner}`;

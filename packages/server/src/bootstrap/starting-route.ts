@@ -58,6 +58,10 @@ export class StartingRoute {
     this.#subjects = {};
   }
 
+  get isRestored(): boolean {
+    return this.#subjects.restore !== undefined;
+  }
+
   waitsFor(what: string): void {
     this.#ports.waitsFor(what);
   }

@@ -12,6 +12,10 @@ export function backupSettingsFault(values: FlagValues): string | undefined {
   if (hasUrl && values.get("backup-copy-command") !== "")
     return "--backup-url cannot be combined with --backup-copy-command";
   if (!hasUrl && values.get("backup-recipient").length > 0) return "--backup-recipient needs --backup-url";
+  const abandoned = values.get("abandon-history");
+  if (abandoned.length > 0 && !hasUrl && !hasDirectory) return "--abandon-history needs --backup-url or --backup-dir";
+  if (abandoned.some((id) => !/^[0-9a-f]{8}$/.test(id)))
+    return '--abandon-history takes ids of eight hexadecimal digits, as "etcdctl backup list" shows them';
   if (values.get("restore-from") === "") {
     const names = ["restore-history", "restore-identity-file", "restore-revision", "restore-time"] as const;
     const stray = names.find((name) => Boolean(values.get(name)));

@@ -29,6 +29,7 @@ const backups = ["backup-dir", "backup-url"] as const;
  * around the member may have been using such a name for itself.
  */
 const featureFlags: Readonly<Partial<Record<FlagName, readonly FlagName[]>>> = {
+  "abandon-history": backups,
   "backup-copy-command": backups,
   "backup-copy-timeout": ["backup-dir"],
   "backup-interval": ["backup-dir"],

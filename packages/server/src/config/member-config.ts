@@ -150,6 +150,8 @@ export interface MemberConfig {
   readonly backupUrl: string;
   /** The files in `backupUrl` are encrypted for these age public keys. Without any, they are not encrypted. */
   readonly backupRecipients: readonly string[];
+  /** The ids of the histories beside which a founder may begin an empty cluster. */
+  readonly backupAbandonedHistories: readonly string[];
   /** The backups that a founder without data starts from; "" = it starts empty. */
   readonly restoreFrom: string;
   /** If it is empty, the only current history is restored. */

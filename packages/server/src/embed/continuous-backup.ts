@@ -66,6 +66,7 @@ export async function openContinuousBackup(
         buffer: { ...backups.bufferDefault, memoryBytes },
         isDeposed: () => isDeposed(member),
         member: writerName(config),
+        replaces: config.backupAbandonedHistories,
         restoreSettings: restoreSettingsOf(config),
         // A member in memory is another cluster at each start.
         newHistory: memory ? "allow" : "same-cluster",

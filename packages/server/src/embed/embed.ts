@@ -37,9 +37,11 @@ import { ClientSide } from "./client-side.js";
 import { openContinuousBackup } from "./continuous-backup.js";
 import { type EntryOptions, enterCluster } from "./enter-cluster.js";
 import { enableAuthentication, readRootPassword } from "./initial-root.js";
+import { portServiceOf } from "./leaderless-ports.js";
 import { MemberEnd } from "./member-end.js";
 import { type Opening, Reopener } from "./reopener.js";
 import type { TlsInUse } from "./resource-rows.js";
+import { listHistories } from "./store-histories.js";
 import { WaitingProbes } from "./waiting-probes.js";
 
 /** A member that runs in this process. */
@@ -134,7 +136,11 @@ async function runMember(
     const backup = await openContinuousBackup(env, config, fullIntervalMs);
     const assembled = await enterCluster(env, config, {
       ...entryOptions(env, config, crashes),
-      ...{ failed, hasFreshPlan: opening.isReopening, onWaiting: () => probes.serve() },
+      ...{ failed, hasFreshPlan: opening.isReopening, onWaiting: () => void probes.serve() },
+      backupStore: {
+        listHistories: (signal) => listHistories(config, signal),
+        onHeld: (description) => probes.explain(description, (port) => portServiceOf(env, config, access, port)),
+      },
       removed: (reason) => end.removed({ rejoins: config.join !== undefined, reason }),
     });
     const { member, autoMembership } = assembled;

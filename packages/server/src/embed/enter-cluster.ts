@@ -1,7 +1,9 @@
 /** Assembles a member as its flags say: with `--join` once it has a place in a cluster, otherwise at once. */
 
 import { AutoMembership } from "../auto-membership/auto-membership.js";
+import { BackupGuard, type BackupGuardPorts, needsBackupGuard } from "../bootstrap/backup-guard.js";
 import { isFromDemotedLeader } from "../bootstrap/demoted-leader.js";
+import { waitToFound } from "../bootstrap/empty-founder.js";
 import { decideOnForce, noteForceFlag, wasForceSet } from "../bootstrap/force-rules.js";
 import { confirmForce } from "../bootstrap/force-survey.js";
 import type { StartChecks } from "../bootstrap/open-storage.js";
@@ -23,6 +25,8 @@ export interface EntryOptions extends Omit<AssemblyOptions, "checks" | "reportRe
   restore(config: MemberConfig): Promise<void>;
   /** The start waits for other members, which may take long. */
   onWaiting(): void;
+  /** A member that takes no backups needs none. */
+  readonly backupStore?: BackupGuardPorts;
 }
 
 export interface EnteredMember extends AssembledMember {
@@ -31,7 +35,7 @@ export interface EnteredMember extends AssembledMember {
 }
 
 export async function enterCluster(given: Env, config: MemberConfig, options: EntryOptions): Promise<EnteredMember> {
-  const { port, route } = startingPort(given, options.listenUrls, options.onWaiting);
+  const { port, route, holdEmpty } = startingPort(given, options.listenUrls, options.onWaiting);
   const env = { ...given, network: port.network };
   const checks: StartChecks = {
     hasFreshPlan: options.hasFreshPlan,
@@ -39,16 +43,39 @@ export async function enterCluster(given: Env, config: MemberConfig, options: En
     confirmForce: async (own) => config.join !== undefined || confirmForce(env, config, route, own),
     meetRestoredMembers: () => meetRestoredMembers(env, config, route),
   };
+  const guard = backupGuardOf(env, config, options, holdEmpty);
   try {
+    if (guard !== undefined && config.join === undefined) {
+      const { connectDiscovery } = options;
+      await waitToFound(env, config, { guard, connectDiscovery, listen: () => route.serve({}) });
+      holdEmpty();
+    }
     const entered = await (config.join === undefined
       ? enterWithoutJoin(env, config, { ...options, checks })
-      : enterWithJoin(env, { ...config, join: config.join }, { ...options, checks }));
+      : enterWithJoin(env, { ...config, join: config.join }, { ...options, checks }, guard));
     const connect: EnteredMember["connect"] = (urls) => entered.connect(urls).finally(() => route.end());
     return { ...entered, connect, lock: { release: () => port.close().finally(() => entered.lock.release()) } };
   } catch (error) {
     await port.close();
     throw error;
+  } finally {
+    guard?.close();
   }
+}
+
+function backupGuardOf(
+  env: Env,
+  config: MemberConfig,
+  { backupStore }: EntryOptions,
+  holdEmpty: (description: string) => void,
+): BackupGuard | undefined {
+  if (backupStore === undefined || !needsBackupGuard(config)) return undefined;
+  const onHeld = (description: string): void => {
+    // With `--join`, the peer port has its own responses.
+    if (config.join === undefined) holdEmpty(description);
+    backupStore.onHeld(description);
+  };
+  return new BackupGuard(env, config.backupAbandonedHistories, { ...backupStore, onHeld });
 }
 
 type CheckedOptions = EntryOptions & Pick<AssemblyOptions, "checks">;
@@ -57,12 +84,14 @@ async function enterWithJoin(
   env: Env,
   config: MemberConfig & { readonly join: JoinConfig },
   options: CheckedOptions,
+  guard: BackupGuard | undefined,
 ): Promise<EnteredMember> {
   const autoMembership = await AutoMembership.create(env, config, config.join, options.metrics);
   const reportRemoval = (): void => autoMembership.noteRemoval();
   const assembled = await autoMembership.open({
     listenUrls: options.listenUrls,
     restore: options.restore,
+    guard,
     removed: (reason) => options.removed(reason),
     assemble: (ownEnv, ownConfig, admission) =>
       assembleMember(ownEnv, ownConfig, { ...options, admission, reportRemoval }),

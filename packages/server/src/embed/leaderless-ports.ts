@@ -16,6 +16,7 @@ import { hostRule } from "../http/hosts.js";
 import { plainError, respondWith } from "../http/response.js";
 import { pathOf } from "../http/target.js";
 import type { Member } from "../member/member.js";
+import type { ClientPort } from "../platform/network/ports.js";
 import { tlsGuard } from "../platform/security/tls.js";
 import type { ClientAccess } from "./client-ports.js";
 
@@ -35,11 +36,9 @@ export function serveWhileLeaderless(
     const http = guarding(reportOnly(env, config, member), env.logger);
     const opened = new GrpcServer({ services: new Map(), http, adminRoute, refusal: () => reason, connectionsMax });
     server = opened;
-    for (const { port, isSecure, isPlain, only } of ports.clients) {
-      const guard = tlsGuard(config.clientTls, env, { endpoint: "client", checksAddress: false });
-      const secure: PortService = isSecure && tls !== undefined ? { tls, guard, takesPlain: isPlain } : {};
-      const accept = opened.acceptorOf({ ...secure, ...(only && { only }) });
-      port.serve((socket) => (closed === undefined ? accept(socket) : socket.destroy()));
+    for (const client of ports.clients) {
+      const accept = opened.acceptorOf(portServiceOf(env, config, { tls }, client));
+      client.port.serve((socket) => (closed === undefined ? accept(socket) : socket.destroy()));
     }
     env.logger.log("warn", `${reason}; its client ports serve only "etcdctl doctor" and "etcdctl recover"`);
   };
@@ -58,6 +57,18 @@ export function serveWhileLeaderless(
     closed ??= server?.close(graceMs) ?? Promise.resolve();
     return closed;
   };
+}
+
+/** How a client port takes connections before the member's own server does. */
+export function portServiceOf(
+  env: Env,
+  config: MemberConfig,
+  { tls }: Pick<ClientAccess, "tls">,
+  { isSecure, isPlain, only }: ClientPort,
+): PortService {
+  const guard = tlsGuard(config.clientTls, env, { endpoint: "client", checksAddress: false });
+  const secure: PortService = isSecure && tls !== undefined ? { tls, guard, takesPlain: isPlain } : {};
+  return { ...secure, ...(only && { only }) };
 }
 
 function reportOnly(env: Env, config: MemberConfig, member: Member): MemberHandler {

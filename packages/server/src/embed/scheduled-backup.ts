@@ -30,6 +30,7 @@ export function scheduledBackups(
     copyCommand,
     copyTimeoutMs,
     newHistory,
+    replaces: config.backupAbandonedHistories,
     member: writerName(config),
   } as const;
   let presence: Presence | undefined;

@@ -122,6 +122,10 @@ export class BackupChecker {
     return reports.filter(({ ranges }) => ranges.length > 0).sort((a, b) => written(a) - written(b));
   }
 
+  historyIds(): Promise<readonly string[]> {
+    return this.#withCopy(async (_, repository) => (await repository.histories()).map(({ id }) => id));
+  }
+
   isExact(history: string, revision: number): Promise<boolean> {
     return this.#withCopy(async (backup, repository) => {
       const point = await this.#restore(backup, repository, revision, { history });

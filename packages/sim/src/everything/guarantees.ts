@@ -211,9 +211,9 @@ export const guarantees: readonly Guarantee[] = [
   },
   {
     fault: "All volumes are lost, and the members start empty",
-    outcome: "detected later",
+    outcome: "refused",
     condition:
-      "The members cannot know that they had data, so they create an empty cluster and serve it. Its backups are kept apart from the old ones and never replace them, so you can still restore.",
+      "Members with `--backup-url` or `--backup-dir` wait until you restore the backups or [begin anew](operations/backup-histories.md#begin-anew). Members with neither flag cannot know that they had data, so they create an empty cluster and serve it.",
     incidents: ["start-empty"],
     when: ({ joins, losses }) => !joins && losses < lossesMax,
   },
@@ -221,7 +221,7 @@ export const guarantees: readonly Guarantee[] = [
     fault: "Every founder is wiped while other members have data",
     outcome: "detected later",
     condition:
-      "If a member with data reaches the founders, they do not create a cluster. Otherwise they create a second, empty one, and `doctor` reports that as critical.",
+      "If a member with data reaches the founders, they do not create a cluster. Nor do they if their backup store has a history. Otherwise they create a second, empty one, and `doctor` reports that as critical.",
     incidents: ["wipe-founder"],
     when: hasSpareVoter,
   },

@@ -201,14 +201,32 @@ export const volumeIncidents: Readonly<Record<Kind, Incident>> = {
     for (const name of Object.keys(site.flags)) if (name.startsWith("restore-")) delete site.flags[name];
     const former = site.timeline;
     if (former === undefined || former.clusterId !== site.timelines[0]?.clusterId) return;
+    const abandoned = site.flags["abandon-history"]?.split(",") ?? [];
+    const hasBackups = (await site.backups.historyIds()).some((id) => !abandoned.includes(id));
     site.loseCluster(random);
-    if (!site.has("backup") || random.chance(0.3)) return;
-    // It reaches the store only after a restart at which no position shows that it is another cluster.
-    site.bucket.fault = "is down";
+    if (!site.has("backup")) return;
+    const abandons = random.chance(0.3);
+    site.bucket.fault = abandons ? undefined : "is down";
+    await site.sleep(deadlines.reportMs + 5000);
+    const restartAll = (): void => {
+      for (const node of site.present) site.cluster.crash(node, { losesPower: false, downMs: 100 });
+    };
+    if (site.expected === undefined)
+      return site.report(hasBackups || !abandons ? "an empty cluster was founded beside its backup store" : undefined);
+    if (abandons) {
+      // The flag stays set, and must not act at the next loss.
+      site.flags["abandon-history"] = (await site.backups.historyIds()).join();
+      return restartAll();
+    }
+    // It starts without backups, and gets them after a restart at which no position shows that it is another cluster.
+    const backupFlags = Object.entries(site.flags).filter(([name]) => /^(backup|abandon)-/.test(name));
+    for (const [name] of backupFlags) delete site.flags[name];
+    restartAll();
     await site.until(deadlines.wholeMs, () => site.expected === undefined);
     await overtake(site, former, client);
     await site.sleep(2000);
-    for (const node of site.present) site.cluster.crash(node, { losesPower: false, downMs: 100 });
+    Object.assign(site.flags, Object.fromEntries(backupFlags));
+    restartAll();
     site.bucket.fault = undefined;
   },
 };
