@@ -75,7 +75,9 @@ test("writes go on while the store hangs, and the next leader ships them into th
 
 test("a member starts, serves and stops while the store refuses it, and counts the failures", async () => {
   const { s3, url } = await openStore();
-  s3.fault = () => "denied";
+  // A founder waits until it has seen that the store is empty.
+  let requests = 0;
+  s3.fault = () => (requests++ === 0 ? undefined : "denied");
   const cluster = await Cluster.start({ kinds: ["ours"], flags: [`--backup-url=${url}`] });
   onTestFinished(() => cluster.close());
   const [member] = cluster.members;
@@ -106,6 +108,8 @@ test("a member that is stopped ships its last write", async () => {
 test.each([
   [{ "backup-url": "ftp://127.0.0.1/a" }, "cannot use --backup-url: a backup URL is"],
   [{ "backup-url": "unused", "backup-recipient": "age1" }, "recipient 1 is not a public key"],
+  [{ "abandon-history": "0123abcd" }, "--abandon-history needs --backup-url or --backup-dir"],
+  [{ "abandon-history": "all", "backup-url": "unused" }, "--abandon-history takes ids"],
   [{ "backup-recipient": "age1" }, "--backup-recipient needs --backup-url"],
   [{ "backup-url": "unused", "backup-dir": "unused" }, "cannot be combined with --backup-dir"],
 ])("%j stops the start", async (flags, message) => {

@@ -108,7 +108,9 @@ test.each(["static", "--join", "discovery"])(
       const { stdout } = await runTool("etcdctl", `--endpoints=${endpoint}`, "doctor").catch((error) => error);
       expect(stdout.replace(/\s+/g, " ")).toMatch(new RegExp(`in history ${history}.*--restore-from.*--abandon-`));
     }
-    expect(existsSync(node.directory) ? readdirSync(node.directory) : []).toEqual(mode === "--join" ? ["JOIN.lock"] : []);
+    expect(existsSync(node.directory) ? readdirSync(node.directory) : []).toEqual(
+      mode === "--join" ? ["JOIN.lock"] : [],
+    );
     rmSync(join(node.directory, "JOIN.lock"), { force: true });
     renameSync(join(root, "volume"), node.directory);
     await node.ready();

@@ -215,7 +215,9 @@ test("a follower catches up on more than its volume holds", async () => {
 test("a backup whose snapshot has no room fails and the member lives", async () => {
   const s3 = await MockS3.start();
   onTestFinished(() => s3.close());
-  s3.fault = () => "denied";
+  // A founder waits until it has seen that the store is empty.
+  let requests = 0;
+  s3.fault = () => (requests++ === 0 ? undefined : "denied");
   const flags = [`--backup-url=${s3.url("prod")}`];
   const { member, client } = await start({ mebibytes: 60, flags, environment: s3Environment });
   // Zeros take next to nothing in the database, and their full size in a snapshot.

@@ -1,6 +1,5 @@
 /** The wait of a founder without `--join` that has no data and takes backups. It writes nothing, and holds no lock. */
 
-import { sleep } from "../auto-membership/parts.js";
 import { localCluster, newCluster } from "../config/initial-cluster.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
@@ -41,7 +40,7 @@ export async function waitToFound(env: Env, config: MemberConfig, ports: Founder
   while (!(await isAnyTrue([ports.guard.allowsFounding(), peersRunCluster()]))) {
     ports.guard.reportWait();
     await ports.listen();
-    await sleep(env.clock, pauseMs);
+    await new Promise<void>((resolve) => void env.clock.setTimer(pauseMs, resolve));
     if (await hasData(env, config)) return env.logger.log("info", "the member's data have appeared");
   }
 }

@@ -62,11 +62,10 @@ export async function openContinuousBackup(
         forgetForcedStart(disk, `${dataDir}/member`).catch((error: unknown) => warnOfNote(member, error));
       });
       const options = {
-        ...{ fullIntervalMs, keptMs },
+        ...{ fullIntervalMs, keptMs, replaces: config.backupAbandonedHistories },
         buffer: { ...backups.bufferDefault, memoryBytes },
         isDeposed: () => isDeposed(member),
         member: writerName(config),
-        replaces: config.backupAbandonedHistories,
         restoreSettings: restoreSettingsOf(config),
         // A member in memory is another cluster at each start.
         newHistory: memory ? "allow" : "same-cluster",

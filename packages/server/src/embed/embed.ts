@@ -3,6 +3,7 @@
 import { settingsOf } from "@etcd-ts/api";
 import { flushResponses, StatusCode, type TlsSource } from "@etcd-ts/grpc";
 import type { MemberUrl } from "@etcd-ts/store";
+import type { BackupGuardPorts } from "../bootstrap/backup-guard.js";
 import { CrashCounter } from "../bootstrap/crash-counter.js";
 import { withDiscoveredCluster } from "../bootstrap/discovery-srv.js";
 import { markAsOurs } from "../bootstrap/go-directory.js";
@@ -137,10 +138,7 @@ async function runMember(
     const assembled = await enterCluster(env, config, {
       ...entryOptions(env, config, crashes),
       ...{ failed, hasFreshPlan: opening.isReopening, onWaiting: () => void probes.serve() },
-      backupStore: {
-        listHistories: (signal) => listHistories(config, signal),
-        onHeld: (description) => probes.explain(description, (port) => portServiceOf(env, config, access, port)),
-      },
+      backupStore: backupStoreOf(surroundings, probes),
       removed: (reason) => end.removed({ rejoins: config.join !== undefined, reason }),
     });
     const { member, autoMembership } = assembled;
@@ -247,6 +245,13 @@ function entryOptions(
     connectDiscovery: discoveryService,
     ...(config.memory ? {} : { checkDatabase: (directory) => crashes.starting(directory) }),
     flushResponses,
+  };
+}
+
+function backupStoreOf({ world, config, access }: Surroundings, probes: WaitingProbes): BackupGuardPorts {
+  return {
+    listHistories: (signal) => listHistories(config, signal),
+    onHeld: (description) => probes.explain(description, (port) => portServiceOf(world, config, access, port)),
   };
 }
 

@@ -173,7 +173,8 @@ export const guarantees: readonly Guarantee[] = [
   {
     fault: "All volumes are lost, and the members have `--restore-from`",
     outcome: "survived",
-    condition: "The members restore the latest backup, and use no revision twice. The writes within the backup lag are lost.",
+    condition:
+      "The members restore the latest backup, and use no revision twice. The writes within the backup lag are lost.",
     incidents: ["restore"],
     when: mayRestore,
   },
