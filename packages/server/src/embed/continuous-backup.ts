@@ -62,7 +62,7 @@ export async function openContinuousBackup(
         forgetForcedStart(disk, `${dataDir}/member`).catch((error: unknown) => warnOfNote(member, error));
       });
       const options = {
-        ...{ fullIntervalMs, keptMs },
+        ...{ fullIntervalMs, keptMs, replaces: config.backupAbandonedHistories },
         buffer: { ...backups.bufferDefault, memoryBytes },
         isDeposed: () => isDeposed(member),
         member: writerName(config),

@@ -3,6 +3,7 @@
 import { settingsOf } from "@etcd-ts/api";
 import { flushResponses, StatusCode, type TlsSource } from "@etcd-ts/grpc";
 import type { MemberUrl } from "@etcd-ts/store";
+import type { BackupGuardPorts } from "../bootstrap/backup-guard.js";
 import { CrashCounter } from "../bootstrap/crash-counter.js";
 import { withDiscoveredCluster } from "../bootstrap/discovery-srv.js";
 import { markAsOurs } from "../bootstrap/go-directory.js";
@@ -37,9 +38,11 @@ import { ClientSide } from "./client-side.js";
 import { openContinuousBackup } from "./continuous-backup.js";
 import { type EntryOptions, enterCluster } from "./enter-cluster.js";
 import { enableAuthentication, readRootPassword } from "./initial-root.js";
+import { portServiceOf } from "./leaderless-ports.js";
 import { MemberEnd } from "./member-end.js";
 import { type Opening, Reopener } from "./reopener.js";
 import type { TlsInUse } from "./resource-rows.js";
+import { listHistories } from "./store-histories.js";
 import { WaitingProbes } from "./waiting-probes.js";
 
 /** A member that runs in this process. */
@@ -134,7 +137,8 @@ async function runMember(
     const backup = await openContinuousBackup(env, config, fullIntervalMs);
     const assembled = await enterCluster(env, config, {
       ...entryOptions(env, config, crashes),
-      ...{ failed, hasFreshPlan: opening.isReopening, onWaiting: () => probes.serve() },
+      ...{ failed, hasFreshPlan: opening.isReopening, onWaiting: () => void probes.serve() },
+      backupStore: backupStoreOf(surroundings, probes),
       removed: (reason) => end.removed({ rejoins: config.join !== undefined, reason }),
     });
     const { member, autoMembership } = assembled;
@@ -241,6 +245,13 @@ function entryOptions(
     connectDiscovery: discoveryService,
     ...(config.memory ? {} : { checkDatabase: (directory) => crashes.starting(directory) }),
     flushResponses,
+  };
+}
+
+function backupStoreOf({ world, config, access }: Surroundings, probes: WaitingProbes): BackupGuardPorts {
+  return {
+    listHistories: (signal) => listHistories(config, signal),
+    onHeld: (description) => probes.explain(description, (port) => portServiceOf(world, config, access, port)),
   };
 }
 
