@@ -80,6 +80,8 @@ backup:
   # Public age keys that the backups are encrypted to.
   recipients: []
   retention: 168h
+  # Pods whose volumes are all empty wait if the bucket has backups. To begin anew instead, list the ids that they log, as strings.
+  abandonHistories: []
 
 # When all volumes are empty, the cluster starts from the latest backup, or not at all.
 restore:

@@ -241,6 +241,9 @@ backup-url:
 # Public age keys (age1...) that the files in --backup-url are encrypted to.
 backup-recipient: []
 
+# Ids of all histories in --backup-url or --backup-dir. Founders without data then begin an empty cluster instead of waiting. It has no effect once the store has another history.
+abandon-history: []
+
 # Found or join a cluster, and replace members, automatically. Either the domain under which members are named PREFIX-0, PREFIX-1 and so on, or the peer URLs of the founders, best as many as --cluster-size.
 join:
 

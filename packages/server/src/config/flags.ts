@@ -339,6 +339,8 @@ export const flags = {
     help: "s3://bucket/prefix, or a directory that all members share, to which the leader ships the changes every second. Empty: none." },
   "backup-recipient": { kind: "list", default: "", file: "backup-recipient", fileSequence: true, support: "full", group: "etcd-ts",
     help: "Public age keys (age1...) that the files in --backup-url are encrypted to." },
+  "abandon-history": { kind: "list", default: "", file: "abandon-history", fileSequence: true, support: "full", group: "etcd-ts",
+    help: "Ids of all histories in --backup-url or --backup-dir. Founders without data then begin an empty cluster instead of waiting. It has no effect once the store has another history." },
   join: { kind: "string", default: "", file: "join", support: "full", group: "etcd-ts",
     help: "Found or join a cluster, and replace members, automatically. Either the domain under which members are named PREFIX-0, PREFIX-1 and so on, or the peer URLs of the founders, best as many as --cluster-size." },
   "cluster-size": { kind: "uint", default: "0", file: "cluster-size", support: "full", group: "etcd-ts",

@@ -115,6 +115,7 @@ function buildBackupSettings(
   values: FlagValues,
 ): Pick<PlainSettings, keyof PlainSettings & `${"backup" | "restore"}${string}`> {
   return {
+    backupAbandonedHistories: values.get("abandon-history"),
     backupDir: values.get("backup-dir"),
     backupCopyCommand: values.get("backup-copy-command"),
     backupCopyTimeoutMs: values.get("backup-copy-timeout"),

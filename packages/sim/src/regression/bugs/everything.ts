@@ -192,7 +192,7 @@ export const everythingBugs: readonly Bug[] = [
     find: 'than its last backup has") : silent;',
     replace: 'than its last backup has") : confirms;',
     // JSON has no `undefined`, so `--overrides` cannot ask for a static cluster, which alone has this incident.
-    replay: run(1, ["start-empty"], { members: 1, features: ["backup"] }),
+    replay: run(13, ["start-empty"], { members: 1, features: ["backup"] }),
   },
   {
     name: "time-runs-backwards",
