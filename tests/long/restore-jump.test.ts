@@ -1,6 +1,7 @@
 /** The revision at which a restored or forced cluster goes on. packages/sim/src/slow/disasters.test.ts has the other orders. */
 
 import { cpSync } from "node:fs";
+import { takeBackup } from "@etcd-ts/backup";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { clockRevision } from "../../harness/clock-revision.js";
 import { RestoredNodes, ready } from "../../harness/cluster/restored-nodes.js";
@@ -48,6 +49,19 @@ test("a state above 10^14 goes on in microseconds", async () => {
   await nodes.restore(node);
   await nodes.resume([node]);
   expect(await nodes.revisionAt(node)).toSatisfy((revision) => revision >= lowest && revision <= 10 * clockRevision());
+});
+
+test("a snapshot from before a revision of 15 digits goes on above it if the member's backups show that revision", async () => {
+  const [node] = await nodes.lose(1);
+  const store = `${nodes.root}/backups`;
+  await nodes.restore(node, [`--bump-revision=${1e14}`, "--mark-compacted"]);
+  await nodes.resume([node]);
+  await takeBackup(nodes.client([node]), store, {});
+  await nodes.restore(node);
+  const lowest = 10 * clockRevision();
+  nodes.launch(node, { "backup-dir": store });
+  await node.logs(ready);
+  expect(await nodes.revisionAt(node)).toBeGreaterThanOrEqual(lowest);
 });
 
 test("an unfinished restore is not converted, and a salvage loses nothing of a finished one", async () => {

@@ -281,7 +281,7 @@ export class Cluster {
     if (rejoins) mountJoinFiles(env.disk, () => node.clusterSize);
     const opened = await enterCluster(env, config, {
       listenUrls: [node.peerUrl],
-      ...{ restore: async () => {}, hasFreshPlan: false, onWaiting: () => {} },
+      ...{ restore: async () => {}, hasFreshPlan: false, backedUpRevision: async () => 0, onWaiting: () => {} },
       metrics: this.#events.metrics(),
       limits: this.#limits(node),
       failed,

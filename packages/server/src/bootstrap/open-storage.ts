@@ -38,6 +38,8 @@ export interface StartChecks {
   readonly hasFreshPlan: boolean;
   /** Returns whether `--force-new-cluster` acts. `members` is the table in the database. */
   confirmForce(own: Identity & { readonly members: readonly ClusterMember[] }): Promise<boolean>;
+  /** The highest revision in the member's backup store, or 0. It never rejects, and resolves within seconds. */
+  backedUpRevision(): Promise<number>;
   /** It is called before the storage is opened, unless the start is forced. */
   meetRestoredMembers(): Promise<void>;
 }

@@ -39,6 +39,8 @@ export interface SourceParts extends MemberDirectories {
   readonly electionMs: number;
   /** This process has just accepted the plan, so the other members need not be asked again. */
   readonly hasFreshPlan: boolean;
+  /** See `StartChecks`. */
+  backedUpRevision(): Promise<number>;
   readonly backend: BufferedBackend;
   /** The metadata of the log that the database belongs to. */
   readonly owner: Uint8Array | undefined;
@@ -65,8 +67,9 @@ export async function prepareForce(parts: SourceParts, opened: OpenedLog): Promi
   const { lastIndex, lastTerm } = lastEntryOf(opened.log);
   const entries = unappliedEntries(parts, opened);
   const pending = await readPendingRestore(env.disk, memberDirectory);
+  const known = Math.max(pending?.highestRevision ?? 0, await parts.backedUpRevision());
   // Each entry that is not applied yet may make a revision.
-  const revision = Math.max(state.mvcc.currentRevision() + entries.length, pending?.highestRevision ?? 0);
+  const revision = Math.max(state.mvcc.currentRevision() + entries.length, known);
   const { term, commit } = opened.log.initialState().hardState;
   const member = { ...opened, members: state.membership.members(), entries, commit, lastIndex, lastTerm };
   const plan = forcedPlan({ ...member, highest: { index: lastIndex, term, revision } }, env.clock.wallTime());

@@ -23,13 +23,20 @@ const reminderMs = 30_000;
  * Does nothing for any other member. The caller holds the directory's lock. It waits without a limit, as any member does
  * for a quorum. Rejects with `BootstrapError` or `DiskError`, and changes no data then.
  */
-export async function meetRestoredMembers(env: Env, config: MemberConfig, route: StartingRoute): Promise<void> {
+export async function meetRestoredMembers(
+  env: Env,
+  config: MemberConfig,
+  route: StartingRoute,
+  backedUpRevision: () => Promise<number>,
+): Promise<void> {
   const memberDirectory = `${config.dataDir}/member`;
   const pending = await readPendingRestore(env.disk, memberDirectory);
   if (pending === undefined || (await hasPlan(env.disk, memberDirectory))) return;
   // An earlier release may have run on the directory. The checks of the start report a log that is missing.
   if (!(await isAsRestored(env, config.walDir ?? `${memberDirectory}/wal`))) return;
-  const agreement = new RestoreAgreement(env, memberDirectory, pending);
+  // A snapshot file may be older than a jump that only the store shows.
+  const highestRevision = Math.max(pending.highestRevision, pending.isExact ? 0 : await backedUpRevision());
+  const agreement = new RestoreAgreement(env, memberDirectory, { ...pending, highestRevision });
   if (pending.voters.length > 1) await route.serve({ restore: agreement });
   const record = await agree(env, agreement, route).catch(async (error: unknown) => {
     await agreement.withdraw();

@@ -3,7 +3,6 @@
 import { settingsOf } from "@etcd-ts/api";
 import { flushResponses, StatusCode, type TlsSource } from "@etcd-ts/grpc";
 import type { MemberUrl } from "@etcd-ts/store";
-import type { BackupGuardPorts } from "../bootstrap/backup-guard.js";
 import { CrashCounter } from "../bootstrap/crash-counter.js";
 import { withDiscoveredCluster } from "../bootstrap/discovery-srv.js";
 import { markAsOurs } from "../bootstrap/go-directory.js";
@@ -42,7 +41,7 @@ import { portServiceOf } from "./leaderless-ports.js";
 import { MemberEnd } from "./member-end.js";
 import { type Opening, Reopener } from "./reopener.js";
 import type { TlsInUse } from "./resource-rows.js";
-import { listHistories } from "./store-histories.js";
+import { backedUpRevision, listHistories } from "./store-histories.js";
 import { WaitingProbes } from "./waiting-probes.js";
 
 /** A member that runs in this process. */
@@ -138,7 +137,7 @@ async function runMember(
     const assembled = await enterCluster(env, config, {
       ...entryOptions(env, config, crashes),
       ...{ failed, hasFreshPlan: opening.isReopening, onWaiting: () => void probes.serve() },
-      backupStore: backupStoreOf(surroundings, probes),
+      ...backupOptions(surroundings, probes),
       removed: (reason) => end.removed({ rejoins: config.join !== undefined, reason }),
     });
     const { member, autoMembership } = assembled;
@@ -237,7 +236,7 @@ function entryOptions(
   env: Env,
   config: MemberConfig,
   crashes: CrashCounter,
-): Omit<EntryOptions, "failed" | "hasFreshPlan" | "onWaiting" | "removed"> {
+): Omit<EntryOptions, "backedUpRevision" | "failed" | "hasFreshPlan" | "onWaiting" | "removed"> {
   return {
     listenUrls: config.listenPeerUrls.map((url) => url.text),
     restore: (founder) => restoreFromBackup(env, founder),
@@ -248,10 +247,16 @@ function entryOptions(
   };
 }
 
-function backupStoreOf({ world, config, access }: Surroundings, probes: WaitingProbes): BackupGuardPorts {
+function backupOptions(
+  { world, config, access }: Surroundings,
+  probes: WaitingProbes,
+): Pick<EntryOptions, "backedUpRevision" | "backupStore"> {
   return {
-    listHistories: (signal) => listHistories(config, signal),
-    onHeld: (description) => probes.explain(description, (port) => portServiceOf(world, config, access, port)),
+    backedUpRevision: () => backedUpRevision(world, config),
+    backupStore: {
+      listHistories: (signal) => listHistories(config, signal),
+      onHeld: (description) => probes.explain(description, (port) => portServiceOf(world, config, access, port)),
+    },
   };
 }
 

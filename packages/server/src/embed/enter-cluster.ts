@@ -25,6 +25,8 @@ export interface EntryOptions extends Omit<AssemblyOptions, "checks" | "reportRe
   restore(config: MemberConfig): Promise<void>;
   /** The start waits for other members, which may take long. */
   onWaiting(): void;
+  /** See `StartChecks`. */
+  backedUpRevision(): Promise<number>;
   /** A member that takes no backups needs none. */
   readonly backupStore?: BackupGuardPorts;
 }
@@ -39,9 +41,10 @@ export async function enterCluster(given: Env, config: MemberConfig, options: En
   const env = { ...given, network: port.network };
   const checks: StartChecks = {
     hasFreshPlan: options.hasFreshPlan,
+    backedUpRevision: options.backedUpRevision,
     // With `--join`, the flag is decided on before the member is opened.
     confirmForce: async (own) => config.join !== undefined || confirmForce(env, config, route, own),
-    meetRestoredMembers: () => meetRestoredMembers(env, config, route),
+    meetRestoredMembers: () => meetRestoredMembers(env, config, route, options.backedUpRevision),
   };
   const guard = backupGuardOf(env, config, options, holdEmpty);
   try {

@@ -82,6 +82,23 @@ function raftStatus() {
   return { hardState: { term: 3 }, progress: [{ id: 2n, state: "snapshot", isLearner: false }] };
 }
 
+function receivingMember(membership, received, reachedRaft) {
+  return {
+    clusterId,
+    memberId: 2n,
+    digest: env.digest,
+    membership,
+    receiveSnapshot: async (_message: unknown, body: AsyncIterable<Uint8Array>) => {
+      await received.receive(body, {
+        term: 3,
+        index,
+        rows: new RestoringIndex(),
+        offer: () => reachedRaft.push(index) > 0,
+      });
+    },
+  };
+}
+
 /** Sends a snapshot from member 1 to member 2 over a network that delivers what `alter` makes of it. */
 async function transfer(
   alter: Alter,
@@ -96,20 +113,7 @@ async function transfer(
   const reachedRaft: number[] = [];
   const receiverLog = new FakeLogger();
   const receiverMetrics = createPeerMetrics();
-  const receiver = {
-    clusterId,
-    memberId: 2n,
-    digest: env.digest,
-    membership,
-    receiveSnapshot: async (_message: unknown, body: AsyncIterable<Uint8Array>) => {
-      await received.receive(body, {
-        term: 3,
-        index,
-        rows: new RestoringIndex(),
-        offer: () => reachedRaft.push(index) > 0,
-      });
-    },
-  };
+  const receiver = receivingMember(membership, received, reachedRaft);
   const post: Network["post"] = async (request): Promise<PostResponse> => {
     if (request.method === "GET") return { status: 405, headers: { "accept-post": accepted }, body: text("") };
     const pieces: Uint8Array[] = [];

@@ -52,7 +52,12 @@ export function memberEnv({ forgets = () => false } = {}) {
 }
 
 /** A start that has nothing to settle with other members. */
-export const checks = { hasFreshPlan: true, confirmForce: async () => true, meetRestoredMembers: async () => {} };
+export const checks = {
+  hasFreshPlan: true,
+  backedUpRevision: async () => 0,
+  confirmForce: async () => true,
+  meetRestoredMembers: async () => {},
+};
 
 export function storageOptions(env) {
   const makeLive = (database) => ({
