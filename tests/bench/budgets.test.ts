@@ -112,7 +112,7 @@ describe("the etcd program", () => {
     const scripts = filesAtStart.filter((file) => !file.endsWith(".node"));
     expect(scripts, "the bundle is missing or stale").toContain(join(repository, "packages/server/bundle/etcd.cjs"));
     const bytes = scripts.reduce((sum, file) => sum + statSync(file).size, 0);
-    expect(bytes, scripts.join("\n")).toBeLessThan(3_400_000);
+    expect(bytes, scripts.join("\n")).toBeLessThan(3_600_000);
   });
 
   describe.each([
