@@ -84,6 +84,10 @@ test("a forced copy under another peer URL jumps, leaves its running original al
   const [original, copy] = [members[0], await nodes.add("copy")];
   const { revision } = (await nodes.client([original]).kv.put("key", "shared")).header;
   await original.stop();
+  // The flag was left set on the original, which the copy's files show too.
+  nodes.launch(original, { "force-new-cluster": "true" });
+  await original.logs(ready);
+  await original.stop();
   cpSync(original.directory, copy.directory, { recursive: true });
   await nodes.resume([original]);
   const lowest = clockRevision();
@@ -105,4 +109,7 @@ test("a forced copy under another peer URL jumps, leaves its running original al
   await copy.stop();
   const { output } = etcdutl("salvage", `${nodes.root}/salvaged.db`, `--data-dir=${copy.directory}`);
   expect(output).toContain("Nothing is lost");
+  await original.stop();
+  const both = [copy, original].map(({ directory }) => `--data-dir=${directory}`);
+  expect(etcdutl("salvage", `${nodes.root}/both.db`, ...both).output).toContain("have different histories");
 });

@@ -37,3 +37,18 @@ test("the writes from before a jump are told from those after it", () => {
   expect(restoredRevisionOf({ log: { revision: jump + 5, index: jump / 2 + 9 } })).toBe(jump - 8);
   expect(restoredRevisionOf({ log: { revision: 100, index: 104 } })).toBe(0);
 });
+
+test("a quiet prefix is watched again from the revision of the last progress notification", async () => {
+  const source = sourceAt(150, 160);
+  const starts = [];
+  source.client.sleep = async () => {};
+  source.client.watch = (_, { startRevision }) => {
+    starts.push(startRevision);
+    return [{ events: [], header: { revision: 150 } }];
+  };
+  for await (const { changes } of source.changes(copiedAt(100, 110))) {
+    expect(changes).toEqual([]);
+    if (starts.length === 2) break;
+  }
+  expect(starts).toEqual([101, 151]);
+});

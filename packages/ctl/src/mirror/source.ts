@@ -101,9 +101,8 @@ export class Source {
   ): AsyncGenerator<{ readonly changes: readonly Change[]; readonly progress: Progress }, never> {
     for (let progress = start; ; ) {
       try {
-        for await (const changes of this.#watch(progress.revision, signal)) {
+        for await (const { changes, revision } of this.#watch(progress.revision, signal)) {
           const put = changes.findLast(({ type }) => type === Event_EventType.PUT)?.kv;
-          const revision = (changes[0] as Change).kv.modRevision;
           progress = { ...progress, revision, lastPut: put === undefined ? progress.lastPut : digestOf(put) };
           yield { changes, progress };
         }
@@ -117,16 +116,20 @@ export class Source {
   }
 
   /** It ends where the client's watch would resume by itself, perhaps in another history. */
-  async *#watch(revision: number, signal: AbortSignal | undefined): AsyncGenerator<readonly Change[]> {
+  async *#watch(
+    revision: number,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<{ readonly changes: readonly Change[]; readonly revision: number }> {
     const interrupted = new Error("the watch was interrupted");
     const watcher = this.client.watch(this.prefix, {
       ...{ prefix: true, startRevision: revision + 1, progressNotify: true, signal },
       onInterrupted: () => watcher.end(interrupted),
     });
     try {
-      for await (const { events } of watcher) {
-        if (events.length === 0) return;
-        yield* byRevision(events);
+      for await (const { events, header } of watcher) {
+        // Other keys move the revision on, and the next watch must not begin below their compaction.
+        if (events.length === 0) return yield { changes: [], revision: Math.max(revision, header.revision) };
+        for (const changes of byRevision(events)) yield { changes, revision: (changes[0] as Change).kv.modRevision };
       }
     } catch (error) {
       if (error !== interrupted) throw error;

@@ -171,7 +171,7 @@ export class AutoMembership {
       await this.#listen(ports);
       this.#isForcing = await confirmForce(this.#parts);
     }
-    if (!this.#isForcing) await noteForceFlag(env.disk, config.dataDir, { isSet: config.forceNewCluster });
+    if (!this.#isForcing) await noteForceFlag(env.disk, config, { isSet: config.forceNewCluster });
     // With either flag the operator has chosen these files, which overrides whatever was recorded.
     const keepsFiles = this.#isForcing || (files === "log" && config.unsafeRejoin);
     if (decision?.hasStarted === false && !keepsFiles) return this.#openFirstTime(ports, decision, { isResumed: true });
@@ -202,7 +202,7 @@ export class AutoMembership {
       return this.#enterAgain(ports, error.message);
     }
     if (this.#isForcing) {
-      await orAbandon(ports, opened, noteForceFlag(env.disk, config.dataDir, { isSet: true }));
+      await orAbandon(ports, opened, noteForceFlag(env.disk, config, { isSet: true }));
       const own = ownIdentity(this.#parts, opened, []);
       return { opened, admitted: [], hasMoved: hasMoved(own, judgeIdentity(gatherFacts(own, [], {}))) };
     }

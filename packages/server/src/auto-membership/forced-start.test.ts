@@ -88,9 +88,9 @@ test("only a running quorum ends the wait for other members early", async () => 
 
 test("the flag acts once, and again after a start without it", async () => {
   const parts = joinParts({ 2: wiped }, { forceNewCluster: true });
-  await noteForceFlag(parts.env.disk, "/data", { isSet: true });
+  await noteForceFlag(parts.env.disk, parts.config, { isSet: true });
   expect([await parts.env.disk.list("/data"), await decide(parts)]).toEqual([["JOIN.forced"], false]);
-  await noteForceFlag(parts.env.disk, "/data", { isSet: false });
+  await noteForceFlag(parts.env.disk, parts.config, { isSet: false });
   expect(await decide(parts)).toBe(true);
 });
 
@@ -101,6 +101,6 @@ test.each([
 ])("a left-over flag acts beside wiped founders if the higher ordinals %s: %s", async (_, acts, statuses) => {
   const parts = joinParts({ 0: wiped, 2: wiped, ...statuses }, { forceNewCluster: true });
   parts.join.target = { kind: "domain", scheme: "http", prefix: "m", domain: "test", port: 1 };
-  await noteForceFlag(parts.env.disk, "/data", { isSet: true });
+  await noteForceFlag(parts.env.disk, parts.config, { isSet: true });
   expect(await decide(parts)).toBe(acts);
 });

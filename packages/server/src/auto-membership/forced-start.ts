@@ -33,7 +33,7 @@ export function forceFactsOf({ instance, ownUrls, wasSet, contacts }: ForceSurve
 /** Resolves with whether the flag acts. Rejects with `DiskError`. */
 export async function confirmForce(parts: JoinParts): Promise<boolean> {
   const { env, config, join, size, callers, instance } = parts;
-  const wasSet = await wasForceSet(env.disk, config.dataDir);
+  const wasSet = await wasForceSet(env.disk, config);
   const ownUrls = advertisedUrls(parts);
   const own = { clusterName: parts.clusterName, clusterId: await loggedClusterId(env, config) };
   const poll = new Poll(parts, () => ({}));

@@ -3,12 +3,17 @@
  * flag that was left set by mistake must not act. auto-membership/forced-start.ts and force-survey.ts gather the facts.
  */
 
+import { latin1FromBytes } from "@etcd-ts/api";
 import { shownUrl } from "@etcd-ts/cli";
+import type { MemberConfig } from "../config/member-config.js";
 import type { Disk, Logger } from "../env.js";
 import { replaceFile } from "../storage/backend/directory.js";
+import { readOptionalFile } from "../storage/optional-file.js";
 
 /** It exists in the data directory from a start with the flag until a start without it. */
 const markerName = "JOIN.forced";
+
+type MarkedConfig = Pick<MemberConfig, "dataDir" | "initialAdvertisePeerUrls">;
 
 export interface ForceFacts {
   /** This member and the intact voters that respond are a majority. */
@@ -38,18 +43,33 @@ export function decideOnForce(logger: Logger, facts: ForceFacts, members: readon
   return reason === undefined;
 }
 
-export function wasForceSet(disk: Disk, dataDir: string): Promise<boolean> {
-  return disk.exists(`${dataDir}/${markerName}`);
+/** A copy of the directory has the marker too, so a start at other peer URLs is a first one. Release 1.5 wrote no URLs. */
+export async function wasForceSet(disk: Disk, config: MarkedConfig): Promise<boolean> {
+  const bytes = await readOptionalFile(disk, `${config.dataDir}/${markerName}`);
+  if (bytes === undefined) return false;
+  const [, urls = ""] = latin1FromBytes(bytes).split("\n");
+  return urls === "" || urls === urlsOf(config);
 }
 
 /** Records whether this start has the flag. If so, it does not act at the next one. Rejects with `DiskError`. */
 export async function noteForceFlag(
   disk: Disk,
-  dataDir: string,
+  config: MarkedConfig,
   { isSet }: { readonly isSet: boolean },
 ): Promise<void> {
-  if (isSet === (await wasForceSet(disk, dataDir))) return;
-  if (isSet) return replaceFile(disk, dataDir, markerName, "--force-new-cluster is ignored while this file exists\n");
+  const { dataDir } = config;
+  if (isSet) {
+    const text = `--force-new-cluster is ignored while this file exists, at the peer URLs\n${urlsOf(config)}\n`;
+    return (await wasForceSet(disk, config)) ? undefined : replaceFile(disk, dataDir, markerName, text);
+  }
+  if (!(await disk.exists(`${dataDir}/${markerName}`))) return;
   await disk.remove(`${dataDir}/${markerName}`);
   await disk.syncDirectory(dataDir);
+}
+
+function urlsOf({ initialAdvertisePeerUrls }: MarkedConfig): string {
+  return initialAdvertisePeerUrls
+    .map(({ text }) => encodeURI(shownUrl(text)))
+    .sort()
+    .join();
 }

@@ -33,7 +33,11 @@ export async function confirmForce(
   ]);
   if (isCopy) return true;
   const otherForcingUrl = others.find((_, at) => areForcing[at])?.peerUrls[0];
-  const facts = { hasQuorum: formQuorum(running, own.memberId), otherForcingUrl, isLeftOver: false };
+  // Members that have lost their data may have founded an empty cluster with the same ids, in which this one has never served.
+  const hasServedIn = (members: readonly ClusterMember[]): boolean =>
+    members.find(({ id }) => id === own.memberId)?.clientUrls.length !== 0;
+  const related = running.filter(({ members }) => hasServedIn(members) || !hasServedIn(own.members));
+  const facts = { hasQuorum: formQuorum(related, own.memberId), otherForcingUrl, isLeftOver: false };
   const names = running.map(({ name }) => name);
   const acts = decideOnForce(env.logger, facts, names);
   if (!acts) route.end();

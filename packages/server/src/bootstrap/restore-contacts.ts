@@ -61,15 +61,20 @@ async function runningVoter(
   if (record !== undefined) return { name, kind: "jumped", record };
   const fits = await hasRevision(env, own, voter, cluster);
   if (fits === undefined) return { name, kind: "silent", finding: "does not tell its revision" };
-  return fits ? { name, kind: "foreign" } : different(`does not have revision ${own.revision}, so it has other data`);
+  return fits
+    ? { name, kind: "foreign" }
+    : different(`is not at revision ${own.revision}, and another tool has restored it, so its data may differ`);
 }
 
-/** Whether the voter may have begun at this member's revision. The check of the hashes at each start compares the keys. */
+/**
+ * Whether the voter is at this member's revision. The check of the hashes at each start compares the keys. At a later revision,
+ * it may have begun with a later snapshot, and Raft would never send this member the difference.
+ */
 async function hasRevision(
   { network }: AskingEnv,
   own: PendingRestore,
   { peerUrls }: RestoredVoter,
-  { clusterId, members }: ExistingCluster,
+  { clusterId }: ExistingCluster,
 ): Promise<boolean | undefined> {
   // A restored member gives its hash only to one that knows that restored copies share a vote.
   const standing = standingHeaders({ state: "unconfirmed", sharesVoteWith: [], keepsOtherVersion: false });
@@ -83,9 +88,7 @@ async function hasRevision(
   const asked = peerUrls.map((url) => network.post({ ...request, url: `${url}/members/hashkv` }));
   const response = await Promise.any(asked).catch(() => undefined);
   const text = new TextDecoder().decode(response?.body);
-  const hasServed = members.some(({ clientUrls }) => clientUrls.length > 0);
-  if (response?.status === 200) return hasServed || Number(/"revision":"?(\d+)/.exec(text)?.[1]) === own.revision;
+  if (response?.status === 200) return Number(/"revision":"?(\d+)/.exec(text)?.[1]) === own.revision;
   // Go etcd gives these two errors only as text. Another member's own bump looks like a compaction.
-  if (text.includes("required revision has been compacted")) return own.isExact;
-  return text.includes("required revision is a future revision") ? false : undefined;
+  return /required revision (has been compacted|is a future revision)/.test(text) ? false : undefined;
 }

@@ -91,7 +91,7 @@ function noteNoJump({ logger }: Env, { pending }: RestoreAgreement, reason: stri
 function refusal(reason: string): BootstrapError {
   return new BootstrapError(
     withAdvice(
-      `this member was restored, but no majority of its cluster has the same state: ${reason}. No data was changed`,
+      `this member was restored, but no majority of its cluster has the same state: ${reason}`,
       "to restore the whole cluster, stop all members, restore each from the same snapshot or backup, and then start them. " +
         'If the others have the right data, replace this member ("etcdctl member replace"), or restore it from the same state as them if it has not served with them',
     ),

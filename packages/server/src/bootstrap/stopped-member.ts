@@ -198,7 +198,7 @@ async function withDatabase<Result>(
 
 /** Applies the committed entries of the log that the database does not have. Returns the id of the member. */
 async function applyLog(
-  { disk, digest }: OfflineEnv,
+  { disk, digest, logger }: OfflineEnv,
   directory: string,
   backend: BufferedBackend,
   state: MemberState,
@@ -213,7 +213,13 @@ async function applyLog(
   for (const entry of entries.filter(({ index }) => index > applied.index)) {
     // What the only voter has written is committed, whether or not its hard state says so yet.
     const voters = state.membership.members().filter(({ isLearner }) => !isLearner);
-    if (entry.index > hardState.commit && voters.length !== 1) break;
+    if (entry.index > hardState.commit && voters.length !== 1) {
+      logger.log("warn", "left out the last entries of the log, which this member does not know to be committed", {
+        "number-of-entries": entries.filter(({ index }) => index >= entry.index).length,
+        advice: 'they may have been acknowledged; "etcdutl salvage" includes them',
+      });
+      break;
+    }
     applyEntry(entry, backend, state);
     if (backend.isCongested) await backend.whenRelieved();
   }

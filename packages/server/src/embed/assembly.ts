@@ -75,7 +75,7 @@ export async function assembleMember(
     hasPeers: placeholder !== undefined || firstPeers.size > 1 || member.membership.members().length > 1,
     versions: new VersionMonitor(member, () => peers.versions()),
     corruption: new CorruptionMonitor({
-      ...corruptionOptions(env, member, config, restoreId),
+      ...corruptionOptions(env, member, config, peers),
       reportOutvoted: (id, revision) => repair.reportOutvoted(id, revision),
     }),
     repairer: repair.repairer,

@@ -117,7 +117,7 @@ async function enterWithoutJoin(env: Env, given: MemberConfig, options: CheckedO
     await options.restore(config);
     const ownEnv = peers === undefined ? env : { ...env, network: peers.port.network };
     const assembled = await assembleMember(ownEnv, config, options);
-    await noteForceFlag(env.disk, config.dataDir, { isSet: given.forceNewCluster }).catch(async (error: unknown) => {
+    await noteForceFlag(env.disk, config, { isSet: given.forceNewCluster }).catch(async (error: unknown) => {
       await assembled.member.stop().finally(() => assembled.lock.release());
       throw error;
     });
@@ -135,6 +135,6 @@ async function enterWithoutJoin(env: Env, given: MemberConfig, options: CheckedO
 
 async function withoutLeftOverForce({ disk, logger }: Env, config: MemberConfig): Promise<MemberConfig> {
   if (!config.forceNewCluster) return config;
-  const facts = { hasQuorum: false, otherForcingUrl: undefined, isLeftOver: await wasForceSet(disk, config.dataDir) };
+  const facts = { hasQuorum: false, otherForcingUrl: undefined, isLeftOver: await wasForceSet(disk, config) };
   return { ...config, forceNewCluster: decideOnForce(logger, facts, []) };
 }

@@ -21,6 +21,8 @@ export const leaderLossTimeouts = 4;
 /** It lists the peers beside whose refusal this member's quorum has gone on working. Their word no longer stops it. */
 const overruledName = "OVERRULED";
 const overruledMax = 16;
+/** A peer that runs responds within this time, however long the election timeout is. */
+const awaitMsMax = 1000;
 const voteTypes: readonly MessageType[] = [
   MessageType.vote,
   MessageType.voteResp,
@@ -62,7 +64,7 @@ export class Exclusion {
     this.#ports = ports;
   }
 
-  /** The member takes part in no election until each of `awaitedIds` was dialled, or for an election timeout. */
+  /** The member takes part in no election until each of `awaitedIds` was dialled, or for a second at most. */
   async start(awaitedIds: readonly bigint[]): Promise<void> {
     const { env, member, memberDirectory } = this.#ports;
     const bytes = await readOptionalFile(env.disk, `${memberDirectory}/${overruledName}`);
@@ -73,7 +75,7 @@ export class Exclusion {
     });
     for (const id of awaitedIds) this.#awaited.add(id);
     if (awaitedIds.length === 0) return;
-    this.#timer = env.clock.setTimer(member.electionTimeoutMs, () => {
+    this.#timer = env.clock.setTimer(Math.min(member.electionTimeoutMs, awaitMsMax), () => {
       this.#awaited.clear();
       this.#release();
     });
@@ -161,8 +163,15 @@ export class Exclusion {
   }
 
   #stop(refusal: PeerRefusal): void {
-    if (refusal === "removed") return this.#ports.stop(undefined);
     const names = [...this.#currentReports().keys()].map((id) => this.#nameOf(id)).join(", ");
+    if (refusal === "removed") {
+      this.#ports.env.logger.log("warn", "peers have removed this member, and it has not seen that being committed", {
+        peers: names,
+        advice:
+          "after a recovery or a forced start, its files may have writes that the cluster has lost, so move them aside and do not delete them; see docs/incidents/quorum.md",
+      });
+      return this.#ports.stop(undefined);
+    }
     this.#ports.stop(
       `this member's data do not come from the same restore as those of ${names}: it was not restored with them, or they ` +
         'were not with it. No data was changed. To recover: replace this member ("etcdctl member replace"), or see docs/incidents/restore.md',

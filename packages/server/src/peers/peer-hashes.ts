@@ -12,6 +12,12 @@ import { hexId } from "./identity.js";
 import { compareDigests } from "./peer-digests.js";
 import { restoreHeaders } from "./restore-id.js";
 
+/** See `PeerNetwork`. */
+interface HashingPeers {
+  restoreId(): string | undefined;
+  noteSilent(id: bigint): void;
+}
+
 export interface PeerHashPorts {
   readonly network: Network;
   readonly clusterId: bigint;
@@ -19,7 +25,7 @@ export interface PeerHashPorts {
   readonly timeoutMs: number;
   /** This member's. */
   standing(): Standing;
-  restoreId?(): string | undefined;
+  readonly peers?: HashingPeers | undefined;
   /** Called with the reason why a member's response is missing. */
   failed(id: bigint, reason: string): void;
 }
@@ -29,14 +35,14 @@ export function corruptionOptions(
   env: Pick<Env, "network" | "logger">,
   member: Member,
   config: Pick<MemberConfig, "corruptCheckMs" | "compactHashCheckMs" | "featureGates">,
-  restoreId?: () => string | undefined,
+  peers?: HashingPeers,
 ): CorruptionMonitorOptions {
   const ports: PeerHashPorts = {
     network: env.network,
     clusterId: member.clusterId,
     timeoutMs: member.requestTimeoutMs,
     standing: () => member.quarantine.data.standing,
-    restoreId: () => restoreId?.(),
+    peers,
     failed: (id, error) => {
       env.logger.log("warn", "failed hash kv request", { "remote-peer-id": id.toString(16), error });
     },
@@ -44,8 +50,8 @@ export function corruptionOptions(
   return {
     member,
     peerHashes: (revision, ids) => {
-      const peers = member.membership.members().filter(({ id }) => ids.includes(id));
-      return askPeerHashes(ports, peers, revision);
+      const asked = member.membership.members().filter(({ id }) => ids.includes(id));
+      return askPeerHashes(ports, asked, revision);
     },
     compareDigests: (revision, ids) => compareDigests(env.network, member, revision, ids),
     allEveryMs: config.corruptCheckMs,
@@ -68,7 +74,7 @@ export async function askPeerHashes(
 }
 
 async function askOne(
-  { network, clusterId, timeoutMs, standing, restoreId, failed }: PeerHashPorts,
+  { network, clusterId, timeoutMs, standing, peers, failed }: PeerHashPorts,
   id: bigint,
   urls: readonly string[],
   revision: number,
@@ -83,7 +89,7 @@ async function askOne(
           "x-etcd-cluster-id": hexId(clusterId),
           "x-raft-to": hexId(id),
           ...standingHeaders(standing()),
-          ...restoreHeaders(restoreId?.()),
+          ...restoreHeaders(peers?.restoreId()),
         },
         body: encodeUtf8(revision === 0 ? "{}" : `{"revision":${revision}}`),
         timeoutMs,
@@ -97,6 +103,7 @@ async function askOne(
       if (theirs?.state === "damaged") return { id, standing: theirs };
       failed(id, `${shownUrl(url)}: ${status} ${text.trim()}`);
     } catch (error) {
+      peers?.noteSilent(id);
       failed(id, `${shownUrl(url)}: ${error instanceof Error ? error.message : String(error)}`);
     }
   }

@@ -69,6 +69,7 @@ export class PeerNetwork implements PeerTransport {
   #member: Member | undefined;
   #routes: PeerRoutes | undefined;
   #exclusion: Exclusion | undefined;
+  readonly #silentAtStart = new Set<bigint>();
   /** See restore-id.ts. */
   restoreId: () => string | undefined = () => undefined;
   #requiredEntry: EntryId | undefined;
@@ -195,7 +196,8 @@ export class PeerNetwork implements PeerTransport {
     const isConnected = (id: bigint): boolean => this.connectedSince(id) !== undefined;
     this.#exclusion = new Exclusion({ env, member, memberDirectory, isConnected, stop: removed });
     // With `--join`, the check of the identity has asked the peers already.
-    await this.#exclusion.start([...firstPeers.keys()].filter((id) => id !== member.memberId && !reportRemoval));
+    const isAwaited = (id: bigint): boolean => id !== member.memberId && !reportRemoval && !this.#silentAtStart.has(id);
+    await this.#exclusion.start([...firstPeers.keys()].filter(isAwaited));
     this.#member = member;
     this.#routes = new PeerRoutes(member, { ...endpoints, restoreId: () => this.restoreId() }, readTimeoutMs);
     this.#watchLeader(member);
@@ -204,6 +206,11 @@ export class PeerNetwork implements PeerTransport {
       this.#listeners.push(await this.#options.env.network.serve(url, (request) => this.#serve(request)));
       this.#options.env.logger.log("info", "serving peer traffic", { address: url });
     }
+  }
+
+  /** The peer has not responded to a request. If that was before the start, the first election does not wait for it again. */
+  noteSilent(id: bigint): void {
+    if (this.#member === undefined) this.#silentAtStart.add(id);
   }
 
   /** Connects to a member that the member table does not give an address for. */

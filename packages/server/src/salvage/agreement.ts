@@ -1,6 +1,6 @@
 /** Checks that data directories have one history. Salvage cannot know which of two is the right one, so the operator chooses. */
 
-import { compareBytes, latin1FromBytes } from "@etcd-ts/api";
+import { compareBytes, emptyBytes, latin1FromBytes, limits } from "@etcd-ts/api";
 import { isTombstoneKey, readMain } from "@etcd-ts/store/rows";
 import type { MemberConfig } from "../config/member-config.js";
 import { describeRow } from "../storage/checksums/damage.js";
@@ -36,6 +36,9 @@ export function refuseStrangers(directories: readonly Directory[]): void {
       const [id, earlierId] = [ids[at], ids[before]];
       if (id !== undefined && earlierId !== undefined && id !== earlierId) {
         throw new Error(`${directory.name} is of cluster ${id}, but ${earlier.name} is of cluster ${earlierId}`);
+      }
+      if (areJumpApart(directory, earlier)) {
+        throw divergence(earlier.name, directory.name, "a recovery, a forced start or a restore lies between them");
       }
       if (directory.runs.some((run) => earlier.runs.some((other) => run.contradicts(other)))) {
         throw divergence(earlier.name, directory.name, "their logs differ");
@@ -73,6 +76,20 @@ function clusterOf({ name, config, runs, database }: Directory): string | undefi
   if (metadata === undefined) return undefined;
   if (owner === undefined || compareBytes(owner, metadata) === 0) return clusterIdOf(metadata);
   throw new Error(`the database in ${name} and the write-ahead log ${walDirectoryOf(config)} do not belong together`);
+}
+
+/** The side that has jumped looks newer, and has compacted the rows that would show what the other has beyond it. */
+function areJumpApart(one: Directory, other: Directory): boolean {
+  const [first = 0, second = 0] = [one, other].map((each) => Math.max(0, ...commitsOf(each).map(({ index }) => index)));
+  if (first === 0 || second === 0) return false;
+  const differs = (name: string): boolean => {
+    const [a, b] = [one, other].map(({ database }) => {
+      const isKnown = Boolean(database?.tables.applied?.index) && database?.tables.isLost("cluster", name) === false;
+      return isKnown ? (database?.tables.get("cluster", name) ?? emptyBytes) : undefined;
+    });
+    return a !== undefined && b !== undefined && compareBytes(a, b) !== 0;
+  };
+  return Math.abs(first - second) >= limits.indexJumpMin || differs("recovery") || differs("restore");
 }
 
 /** In one history a committed index has one term, and the terms do not fall. */

@@ -181,6 +181,20 @@ describe("restored members", () => {
     expect(hasLogged(scenario, "the restored cluster makes no revision jump")).toBe(true);
   });
 
+  test("refuse beside a majority that another tool has restored from a later state", async () => {
+    const { scenario, nodes, snapshot } = await founded();
+    const [ours, ...others] = nodes;
+    const later = await scenario.snapshot(ours);
+    await scenario.restore(ours, snapshot);
+    for (const node of others) await restoreByOtherTool(scenario, node, later);
+    scenario.start(...others);
+    await scenario.serves(...others);
+    mayRefuse(ours);
+    scenario.start(ours);
+    await scenario.until("it starts or refuses", 20_000, () => ours.serving || hasStopped(ours));
+    expect(hasStopped(ours)).toBe(true);
+  });
+
   const outsiders = {
     "an older state": ({ scenario, snapshot }, node, bump) => scenario.restore(node, snapshot, bump),
     "its old data": ({ scenario }, node) => scenario.stop(node),
@@ -275,6 +289,18 @@ describe("--force-new-cluster without --join", () => {
     scenario.start(...nodes);
     await scenario.serves(...nodes);
     expect(nodes.map(({ member }) => member.membership.voters().length)).toEqual([3, 3, 3]);
+  });
+
+  test("acts beside members that have lost their data and founded an empty cluster", async () => {
+    const { scenario, nodes } = await founded();
+    const [intact, ...blank] = nodes;
+    scenario.stop(...nodes);
+    for (const node of blank) scenario.wipe(node);
+    scenario.start(...blank);
+    await scenario.serves(...blank);
+    await scenario.force(intact);
+    expect(intact.member.membership.members()).toHaveLength(1);
+    expect(await scenario.revisionOf(intact, "key-15")).toBe(16);
   });
 
   test("makes no jump on the only voter, and removes its learner", async () => {

@@ -308,8 +308,8 @@ const removedTable = tableNames.indexOf("members_removed");
 const keyTable = tableNames.indexOf("key");
 const metaTable = tableNames.indexOf("meta");
 /** The others are rewritten, or differ from member to member. */
-const stateTables = (["alarm", "auth", "authRoles", "authUsers", "cluster", "key", "lease", "overflow"] as const).map(
-  (name) => tableNames.indexOf(name),
+const stateTables = (["alarm", "auth", "authRoles", "authUsers", "key", "lease", "overflow"] as const).map((name) =>
+  tableNames.indexOf(name),
 );
 
 function uint64(value: number): Uint8Array {
