@@ -29,6 +29,11 @@ it("does not show a command, which may have keys in it", () => {
   expect(shownValue("ETCD_BACKUP_COPY_COMMAND", "put --key=k")).toBe("xxxxx");
 });
 
+it("does not show the recipients of backups", () => {
+  const shown = shownCommandLine(["node", "etcd", "--backup-recipient=age1a", "-backup-recipient", "age1b"]);
+  expect(shown.slice(2)).toEqual(["--backup-recipient=xxxxx", "-backup-recipient", "xxxxx"]);
+});
+
 it("shows nothing that a program around the member was told", () => {
   expect(shownCommandLine(["node", "app.js", "--api-key=k", "--api-key", "k", "k", "--name", "a", "k"])).toEqual([
     "node",

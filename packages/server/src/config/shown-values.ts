@@ -7,7 +7,8 @@ import { type FlagName, flagNames, flags, flagTable } from "./flags.js";
 
 /** The value of a flag or of a variable, in a log for instance. */
 export function shownValue(name: string, text: string): string {
-  if (isSecretFlag(name)) return hidden;
+  // The recipients are public keys, but the digests in encrypted backups are keyed with them.
+  if (isSecretFlag(name) || name === "backup-recipient") return hidden;
   // etcdctl takes `name:password` there, and so people write it here.
   return name === "discovery-user" ? text.replace(/:.*/s, `:${hidden}`) : withoutSecrets(text);
 }
