@@ -2,7 +2,7 @@
 
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Io, nodeIo, run } from "@etcd-ts/ctl";
@@ -130,6 +130,44 @@ describe("etcdctl", () => {
     });
     expect((await ctl(["get", "l/", "--prefix"])).out).toBe("");
   });
+
+  it.runIf(process.platform === "linux").each([
+    ["SIGTERM", "", "term\n"],
+    ["SIGKILL", "trap '' TERM;", ""],
+  ])(
+    "stops a command and its children with %s when the lock is lost",
+    async (_signal, trap, noted) => {
+      const directory = mkdtempSync(join(tmpdir(), "etcdctl-"));
+      const [pidFile, log] = [join(directory, "pid"), join(directory, "log")];
+      const script = `: >${log}; trap 'echo term >${log}; exit' TERM; ${trap} sleep 600 & echo $! >${pidFile}; wait`;
+      const running = ctl(["lock", "l", "--", "sh", "-c", script]);
+      await expect.poll(() => readFileSync(pidFile, "utf8"), { timeout: 30_000 }).toMatch(/\n/);
+      await ctl(["del", "l/", "--prefix"]);
+      expect(await running).toMatchObject({ exit: 1, error: expect.stringContaining('the lock "l" was lost') });
+      const status = `/proc/${readFileSync(pidFile, "utf8").trim()}/status`;
+      await expect
+        .poll(() => !existsSync(status) || /zombie/.test(readFileSync(status, "utf8")), { timeout: 30_000 })
+        .toBe(true);
+      expect(readFileSync(log, "utf8")).toBe(noted);
+      rmSync(directory, { recursive: true });
+    },
+    60_000,
+  );
+
+  it.runIf(process.platform === "linux")(
+    "takes its password out of what ps shows",
+    async () => {
+      const words = [join(root, "bin/etcdctl"), `--endpoints=${server.endpoint}`, "--user", "root:Xyzzy", "lock", "ps"];
+      const child = spawn(process.execPath, words);
+      await once(child.stdout, "data");
+      const shown = readFileSync(`/proc/${child.pid}/cmdline`, "utf8");
+      child.kill();
+      await once(child, "exit");
+      expect(shown).toContain("--user root:xxxxx lock ps");
+      expect(shown).not.toContain("Xyzzy");
+    },
+    60_000,
+  );
 
   it("gives up a lock and a leadership when it is interrupted", async () => {
     for (const [argv, prefix] of [

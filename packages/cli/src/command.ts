@@ -20,10 +20,11 @@ export interface Io {
   readPassword(prompt: string, promptOn?: "out" | "error"): Promise<string>;
   /** Aborted by SIGINT and SIGTERM from the first call on; before it, signals end the program. */
   interruption(): AbortSignal;
-  /** Runs a program with this one's input and output; undefined: it has succeeded. */
+  /** Runs a program with this one's input and output; undefined: it has succeeded. `stop` ends it and its descendants. */
   execute(
     command: readonly string[],
     environment: Readonly<Record<string, string>>,
+    stop?: AbortSignal,
   ): Promise<ProgramFailure | undefined>;
 }
 

@@ -15,8 +15,10 @@ export { formatDuration, hexEscaped, hexId, humanBytes, parseInt64, parseUint64,
 export { flagLines, helpFlag, usageText } from "./help.js";
 export { nodeIo } from "./node-io.js";
 export { escapeControls, printable, shortened } from "./printable.js";
+export { hideSecretArguments } from "./process-title.js";
 export { helpCommand, type Program, runProgram } from "./program.js";
 export { ProgressBar } from "./progress-bar.js";
+export { editDistance } from "./resolve.js";
 export { hidden, isSecretFlag, secretsIn, shownArgument, shownUrl, withoutSecrets } from "./secrets.js";
 export { type HttpResponse, type MemberRequest, shortRequest } from "./short-request.js";
 export { table } from "./table.js";

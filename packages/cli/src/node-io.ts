@@ -1,6 +1,6 @@
 /** The process as etcdctl's commands see it. */
 
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { writeSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
@@ -9,6 +9,7 @@ import type { Io, ProgramFailure } from "./command.js";
 import { ExitError, fileErrorText } from "./exit.js";
 import { quote } from "./go-text.js";
 import { escapeControls } from "./printable.js";
+import { stopProcessTree } from "./process-tree.js";
 import { withoutSecrets } from "./secrets.js";
 
 export function nodeIo(): Io {
@@ -107,12 +108,25 @@ function interruption(): AbortSignal {
   return controller.signal;
 }
 
-function execute(
+async function execute(
   [program = "", ...args]: readonly string[],
   environment: Readonly<Record<string, string>>,
+  stop?: AbortSignal,
 ): Promise<ProgramFailure | undefined> {
+  const child = spawn(program, args, { stdio: "inherit", env: { ...process.env, ...environment } });
+  let stopping: Promise<void> | undefined;
+  const onStop = (): void => {
+    stopping = stopProcessTree(child);
+  };
+  stop?.addEventListener("abort", onStop);
+  const failure = await endOf(child, program);
+  stop?.removeEventListener("abort", onStop);
+  await stopping;
+  return failure;
+}
+
+function endOf(child: ChildProcess, program: string): Promise<ProgramFailure | undefined> {
   return new Promise((resolve) => {
-    const child = spawn(program, args, { stdio: "inherit", env: { ...process.env, ...environment } });
     child.once("error", (error) => resolve({ exitCode: 1, text: startFailure(program, error) }));
     child.once("close", (code, signal) => {
       if (code === 0) resolve(undefined);

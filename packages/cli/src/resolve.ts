@@ -70,7 +70,7 @@ export function suggestionsFor<Context>({ commands = [] }: Command<Context>, wor
 const suggestedDistanceMax = 2;
 
 /** Characters to insert, delete or replace until `from` is `to`. Source: V. I. Levenshtein, 1966. */
-function editDistance(from: string, to: string): number {
+export function editDistance(from: string, to: string): number {
   let row = Array.from({ length: to.length + 1 }, (_, i) => i);
   for (let i = 1; i <= from.length; i++) {
     const next = [i];

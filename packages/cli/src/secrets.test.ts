@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { stringFlag } from "./command.js";
 import { nodeIo } from "./node-io.js";
 import { runProgram } from "./program.js";
-import { withoutSecrets } from "./secrets.js";
+import { argumentsWithoutSecrets, withoutSecrets } from "./secrets.js";
 
 test.each([
   ["dial https://u:p@h:1 and http://b:2/x@y", "dial https://xxxxx@h:1 and http://b:2/x@y"],
@@ -32,4 +32,15 @@ test.each([
   expect(await runProgram({ root, execute: (run) => run() }, line.split(" "), io)).toBe(1);
   expect(output).toContain(expected);
   expect(output).not.toContain("Xyzzy");
+});
+
+test.each([
+  ["--user root:a:b get k", "--user root:xxxxx get k"],
+  ["--user=root --password -a get k:v", "--user=root --password xxxxx get k:v"],
+  ["make-mirror --dest-user=a:b --dest-password=c h:1", "make-mirror --dest-user=a:xxxxx --dest-password=xxxxx h:1"],
+  ["--auth-jwt-token=a user add b:c", "--auth-jwt-token=xxxxx user add b:xxxxx"],
+  ["user add b --new-user-password c", "user add b --new-user-password xxxxx"],
+  ["--endpoints=h:1 watch a", "--endpoints=h:1 watch a"],
+])("other users see %j as %j", (given, shown) => {
+  expect(argumentsWithoutSecrets(given.split(" ")).join(" ")).toBe(shown);
 });

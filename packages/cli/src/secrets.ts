@@ -20,16 +20,40 @@ export function isSecretFlag(name: string): boolean {
  * quoted, or whose flag was misspelt or taken for the value of another, ends up as an argument of its own.
  */
 export function shownArgument(argument: string, earlier: readonly string[] = []): string {
-  const carriesSecret = (text: string): boolean => {
-    const [, name = ""] = /^-+([^=]*)/.exec(text) ?? [];
-    return isSecretFlag(name) || /(?:^|[-_])user$/.test(name);
-  };
   const lastFlag = earlier.findLast((text) => text.startsWith("-")) ?? "";
   if (argument.startsWith("-")) return carriesSecret(argument) ? argument.replace(/=.*/s, `=${hidden}`) : argument;
   const previous = earlier.at(-1) ?? "";
   // `--user=root:pw gte` is a misspelt command.
   const isComplete = lastFlag === previous && /=./s.test(previous);
   return carriesSecret(lastFlag) && !isComplete ? hidden : withoutSecrets(argument);
+}
+
+/** A command line as other users of the machine may see it. A user's name without a password stays. */
+export function argumentsWithoutSecrets(given: readonly string[]): readonly string[] {
+  const isUserCommand = given.includes("user");
+  return given.map((argument, at) => {
+    const previous = given[at - 1] ?? "";
+    if (carriesSecret(previous) && !previous.includes("=")) return shownFlagValue(previous, argument);
+    const [, flag, value = ""] = /^(-[^=]*)=(.*)$/s.exec(argument) ?? [];
+    if (flag !== undefined && carriesSecret(flag)) return `${flag}=${shownFlagValue(flag, value)}`;
+    // As in `user add name:password`.
+    if (isUserCommand && given.slice(0, at).includes("add") && !argument.startsWith("-"))
+      return withoutPassword(argument);
+    return withoutSecrets(argument);
+  });
+}
+
+function shownFlagValue(flag: string, value: string): string {
+  return isSecretFlag(flag) ? hidden : withoutPassword(value);
+}
+
+function withoutPassword(user: string): string {
+  return user.replace(/:.*/s, `:${hidden}`);
+}
+
+function carriesSecret(argument: string): boolean {
+  const [, name = ""] = /^-+([^=]*)/.exec(argument) ?? [];
+  return isSecretFlag(name) || /(?:^|[-_])user$/.test(name);
 }
 
 /** The second form is a password with a slash or a space in it; digits behind the colon would be a port. */

@@ -1,9 +1,10 @@
 /** Entry of `bin/etcdctl`. */
 
-import { exitOnSignalsAsFirstProcess, nodeIo } from "@etcd-ts/cli";
+import { exitOnSignalsAsFirstProcess, hideSecretArguments, nodeIo } from "@etcd-ts/cli";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
 import { run } from "./program.js";
 
+hideSecretArguments("etcdctl");
 ignoreUnusedSignals();
 exitOnSignalsAsFirstProcess();
 // Not awaited here, since what is bundled for `require` cannot wait at its top level.

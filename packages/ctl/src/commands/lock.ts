@@ -12,6 +12,10 @@ export const lockCommand: Command = {
   name: "lock",
   usage: "<lockname> [exec-command arg1 arg2 ...]",
   short: "Acquires a named lock",
+  long: `Acquires a named lock, and holds it while the command runs or until etcdctl is interrupted.
+
+If the lock is lost, the command gets SIGTERM, and SIGKILL five seconds later, and etcdctl fails. On Linux, so do the
+processes that it has started. The next holder may begin before they have ended.`,
   group: groups.concurrency,
   flags: [{ ...intFlag("ttl", "timeout for session", "10"), type: "int" }],
   run: async (context) => {
@@ -43,13 +47,15 @@ async function hold(
 ): Promise<void> {
   const lost = mutex.signal;
   if (command.length > 0) {
-    // The command is left running, as by Go's etcdctl: it may have deleted ETCD_LOCK_KEY itself to unlock early.
-    lost.addEventListener("abort", () => io.error(`Warning: the lock ${JSON.stringify(name)} is no longer held\n`));
-    const failure = await io.execute(command, {
-      ETCD_LOCK_KEY: Buffer.from(mutex.key).toString(),
-      ETCD_LOCK_REV: String(revision),
-    });
-    if (session.lost.aborted) throw new ExitError(ExitCode.error, "session expired");
+    const environment = { ETCD_LOCK_KEY: Buffer.from(mutex.key).toString(), ETCD_LOCK_REV: String(revision) };
+    const failure = lost.aborted ? undefined : await io.execute(command, environment, lost);
+    if (lost.aborted) {
+      const cause = session.lost.aborted ? "session expired" : "its key was deleted";
+      throw new ExitError(
+        ExitCode.error,
+        `the lock ${JSON.stringify(name)} was lost, and the command was stopped: ${cause}`,
+      );
+    }
     await mutex.unlock();
     if (failure !== undefined) throw new ExitError(failure.exitCode, failure.text);
     return;
