@@ -320,6 +320,9 @@ client-transport-security:
   # Require client certificates.
   client-cert-auth: false
 
+  # Revocation list for client certificates, in DER.
+  crl-file:
+
   # Key file of the client listeners' certificate.
   key-file:
 
@@ -390,6 +393,9 @@ peer-transport-security:
 
   # Key file of --peer-client-cert-file.
   client-key-file:
+
+  # Revocation list for other members' certificates, in DER.
+  crl-file:
 
   # Key file of the peer listeners' certificate.
   key-file:

@@ -96,6 +96,8 @@ export function faultOf(flags: FlagValues): string | undefined {
   if (highest !== "" && lowest > highest) return `min version (${lowest}) is greater than max version (${highest})`;
   const suites = flags.strings("listen-cipher-suites");
   if (lowest === "TLS1.3" && suites.length > 0) return "cipher suites cannot be configured when only TLS1.3 is enabled";
+  if (flags.string("client-crl-file") !== "" && flags.string("trusted-ca-file") === "")
+    return "--client-crl-file has no effect while no certificate is asked for; set --trusted-ca-file, or remove --client-crl-file";
   // Who writes past such a proxy would have to know of it.
   if (flags.string("experimental-leasing-prefix") !== "") return "--experimental-leasing-prefix is not supported";
   return suites.map(cipherSuiteFault).find((fault) => fault !== undefined);

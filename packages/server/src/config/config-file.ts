@@ -33,22 +33,26 @@ export function readConfigFile(content: string | Uint8Array, notes: Note[]): Par
   const leaves: Leaves = new Map();
   collectLeaves(root.value, "", leaves);
   const values = new FlagValues();
-  const unknown: string[] = [];
   for (const [path, leaf] of leaves) {
     const flag = flagOfPath.get(path);
     if (flag === undefined) {
       const error = misplaced(path, leaf);
       if (error !== undefined) return refused(error);
       // `{password:x}` without a space is one key.
-      if (leaf !== null) unknown.push(path.replace(/[:=].*/s, ""));
+      if (leaf !== null)
+        values.unknownKeys.set(path.replace(/[:=].*/s, ""), typeof leaf === "string" ? leaf : listText(leaf));
     } else if (leaf !== null) {
       const error = setFromFile(values, flag, leaf, notes);
       if (error !== undefined) return refused(`${path}: ${error}`);
     }
   }
   if (leaves.get("discovery")) notes.push({ level: "warn", message: ignoredDiscovery("the key discovery") });
-  if (unknown.length > 0) notes.push(unknownKeysNote(unknown));
+  if (values.unknownKeys.size > 0) notes.push(unknownKeysNote([...values.unknownKeys.keys()]));
   return accepted(values);
+}
+
+function listText(leaf: unknown): string {
+  return JSON.stringify(leaf).replace(/^\[\]$/, "");
 }
 
 /** This key has no flag either. An operator who sets it relies on other clients being refused. */

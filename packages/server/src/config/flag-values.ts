@@ -93,6 +93,8 @@ function inFlagUnits(name: FlagName, text: string): string {
 
 /** One value for every flag: the default, until it is set from somewhere. */
 export class FlagValues {
+  /** The keys of a configuration file that set no flag, with their values as text. */
+  readonly unknownKeys: Map<string, string> = new Map();
   readonly #values = new Map<FlagName, ValueOfKind[FlagKind]>();
   readonly #set = new Set<FlagName>();
   readonly #texts = new Map<string, string>();

@@ -10,6 +10,7 @@ import { environmentName } from "./flags.js";
 import { helpText, usageText } from "./help.js";
 import type { HostFacts, MemberConfig } from "./member-config.js";
 import type { Parsed } from "./parsed.js";
+import { type IgnoredSetting, ignoredFlags, ignoredKeys, ignoredVariables, protectionFault } from "./protections.js";
 import { shownSettings } from "./shown-values.js";
 
 export interface LoadInput {
@@ -79,7 +80,7 @@ function loadValues(values: FlagValues, input: LoadInput, notes: Note[]): LoadRe
   if (path !== "") return loadFile(path, values, input, notes);
   const error = applyEnvironment(values, input.environment, notes);
   if (error !== undefined) return { kind: "refused", error, notes };
-  return finish(values, { fromFile: false }, input, notes);
+  return finish(values, { fromFile: false, ignored: [] }, input, notes);
 }
 
 function loadFile(path: string, values: FlagValues, input: LoadInput, notes: Note[]): LoadResult {
@@ -97,12 +98,13 @@ function loadFile(path: string, values: FlagValues, input: LoadInput, notes: Not
   const message =
     "loaded server configuration, other configuration command line flags and environment variables will be ignored if provided";
   notes.push({ level: "info", message, fields: { path } });
-  return finish(file.value, { fromFile: true }, input, notes);
+  const ignored = [...ignoredKeys(file.value), ...ignoredFlags(values)];
+  return finish(file.value, { fromFile: true, ignored }, input, notes);
 }
 
 function finish(
   values: FlagValues,
-  { fromFile }: { readonly fromFile: boolean },
+  { fromFile, ignored }: { readonly fromFile: boolean; readonly ignored: readonly IgnoredSetting[] },
   input: LoadInput,
   notes: Note[],
 ): LoadResult {
@@ -110,6 +112,10 @@ function finish(
   if (error !== undefined) return { kind: "refused", error, notes };
   const config = buildConfig(values, { host: input.host, fromFile }, notes);
   if (config.kind === "refused") return { kind: "refused", error: config.error, notes };
+  const fault = protectionFault(values, [...ignored, ...ignoredVariables(input.environment, { fromFile })], {
+    fromFile,
+  });
+  if (fault !== undefined) return { kind: "refused", error: fault, notes };
   return { kind: "run", config: config.value, settings: shownSettings(values), notes };
 }
 

@@ -17,6 +17,8 @@ A member is configured by flags, variables or a file, with etcd's names, default
 - Each flag has a variable, such as \`ETCD_DATA_DIR\` for \`--data-dir\`. An empty one counts as unset, and giving both is refused.
 - \`--config-file\` replaces all flags and variables. Its keys are the flags' names, unless the tables give another **key**. [etcd.conf.yml](etcd.conf.yml) is a sample.
   It may be UTF-8, or UTF-16 with a byte order mark, and its lists may be sequences. Unknown keys cause a warning.
+- A member does not start if a protection would be lost: when a certificate check, a TLS limit, \`backup-recipient\`, \`join-token-file\`, \`initial-root-password-file\` or \`audit-log\`
+  is misspelt, misplaced in the file or given beside it, and is not set otherwise. The error says where it belongs. A port whose URLs you wrote as \`http://\` is exempt.
 - Durations are \`300ms\`, \`1h30m\` and so on, and \`--backup-retention\` also takes \`30d\`. In the file a bare number means nanoseconds, unless the table names a unit.
   One that is far too small causes a warning, or is refused if the setting is etcd-ts's own.
 - The \`--experimental-*\` settings of etcd 3.4 to 3.6 set their successors, with a warning. If both are set, the successor wins.

@@ -1,0 +1,108 @@
+import { expect, test } from "vitest";
+import { readConfigFile } from "./config-file.js";
+import { loadConfig } from "./load-config.js";
+
+function load(flags: string, { file = "", environment = {} } = {}) {
+  const argv = [...flags.split(" ").filter(Boolean), ...(file ? ["--config-file=c"] : [])];
+  const readFile = (_path, notes) => readConfigFile(file, notes);
+  return loadConfig({ argv, environment, host: { defaultHost: undefined }, readFile, version: "" });
+}
+function outcome(flags: string, input = {}) {
+  const result = load(flags, input);
+  return result.kind === "refused" ? result.error : result.kind;
+}
+
+const clientFile = (scheme = "https") =>
+  `listen-client-urls: ${scheme}://127.0.0.1:1\nadvertise-client-urls: ${scheme}://127.0.0.1:1\nclient-transport-security:\n  cert-file: c\n  key-file: k\n`;
+const peerFile = "listen-peer-urls: https://127.0.0.1:2\npeer-transport-security:\n  cert-file: c\n  key-file: k\n";
+const clientFlags = "--listen-client-urls=https://127.0.0.1:1 --advertise-client-urls=https://127.0.0.1:1";
+const peerFlags = "--listen-peer-urls=https://127.0.0.1:2";
+const inClients = "in the file's section client-transport-security";
+const inPeers = "in the file's section peer-transport-security";
+
+test.each([
+  [`${clientFile()}client-cert-auth: true`, `set client-cert-auth ${inClients}`],
+  [`${clientFile()}  client_cert_auth: yes`, `set client-cert-auth ${inClients}`],
+  [`${clientFile()}  client-cert-auth: true\nclient-crl-file: r`, `set crl-file ${inClients}`],
+  [`${clientFile()}  client-cert-auth: true\n  client-crl-file: r`, `set crl-file ${inClients}`],
+  [`${clientFile()}  client-cert-auth: true\n  ca-file: ca`, `set trusted-ca-file ${inClients}`],
+  [`${clientFile()}allowed-hostname: [a]`, `set allowed-hostname ${inClients}`],
+  [`${clientFile()}  tls-min-version: TLS1.3`, "set tls-min-version at the top level"],
+  [`${peerFile}peer-client-cert-auth: true`, `set client-cert-auth ${inPeers}`],
+  [`${peerFile}  peer-client-cert-auth: true`, `set client-cert-auth ${inPeers}`],
+  [`${peerFile}  trusted-ca-file: ca\n  allowed-cns: [a]`, `set allowed-cn ${inPeers}`],
+  ["backup-url: s3://b/p\nbackup-recipients: [age1a]", "set backup-recipient at the top level"],
+])("a misplaced protection stops the start: %j", (file, remedy) => {
+  expect(outcome("", { file })).toContain(remedy);
+});
+
+test.each([
+  `${clientFile()}  client-cert-auth: true\nclient-cert-auth: true`,
+  `${clientFile()}  trusted-ca-file: ca\nclient-cert-auth: true\ntrusted-ca-file: ca`,
+  `${clientFile()}client-cert-auth: false\ntrusted-ca-file:\nclient-crl-file: ""\nunknown: 1`,
+  `${clientFile("http")}client-cert-auth: true\nclient-crl-file: r`,
+  `${peerFile}  client-cert-auth: true\n  peer-client-cert-auth: true`,
+])("a misplaced key that changes nothing does not: %j", (file) => {
+  expect(outcome("", { file })).toBe("run");
+});
+
+test("the file has keys for the revocation lists", () => {
+  const keys = (name) => `  client-cert-auth: true\n  crl-file: ${name}\n`;
+  expect(load("", { file: clientFile() + keys("a") + peerFile + keys("b") })).toMatchObject({
+    config: { clientTls: { crlFile: "a" }, peerTls: { crlFile: "b" } },
+  });
+});
+
+test("a flag or variable beside the file stops the start, unless the file has the protection too", () => {
+  const environment = { ETCD_CLIENT_CERT_AUTH: "true" };
+  expect(outcome("--client-cert-auth", { file: clientFile() })).toMatch(/^--client-cert-auth beside --config-file/);
+  expect(outcome("", { file: clientFile(), environment })).toMatch(/^the variable ETCD_CLIENT_CERT_AUTH beside/);
+  const file = `${clientFile()}  client-cert-auth: true`;
+  expect(outcome("--client-crl-file=r", { file })).toContain(`set crl-file ${inClients}`);
+  expect(outcome("--client-cert-auth --name=a", { file, environment })).toBe("run");
+  expect(outcome("--client-cert-auth=false", { file: clientFile() })).toBe("run");
+});
+
+test.each([
+  [`${clientFlags} --auto-tls --client-cert-auth`, "--client-cert-auth has no effect with --auto-tls"],
+  [`${clientFlags} --auto-tls --trusted-ca-file=ca`, "--trusted-ca-file has no effect with --auto-tls"],
+  [`${peerFlags} --peer-auto-tls --peer-client-cert-auth`, "has no effect with --peer-auto-tls"],
+  [`${clientFlags} --cert-file=c --key-file=k --client-crl-file=r`, "no certificate is asked for"],
+  [`${peerFlags} --peer-cert-file=c --peer-key-file=k --peer-cert-allowed-cn=a`, "no certificate is asked for"],
+  [`${clientFlags} --auto-tls --cert-file=c --key-file=k --client-cert-auth`, /^run$/],
+  [`${clientFlags} --auto-tls`, /^run$/],
+  ["--listen-peer-urls=http://127.0.0.1:2 --peer-auto-tls --peer-client-cert-auth", /^run$/],
+])("%s: %s", (flags, expected) => {
+  expect(outcome(flags)).toMatch(expected);
+});
+
+const secured = `${clientFlags} --cert-file=c --key-file=k ${peerFlags} --peer-auto-tls --backup-url=s3://b/p`;
+
+test.each([
+  ["ETCD_BACKUP_RECIPIENTS", "ETCD_BACKUP_RECIPIENT"],
+  ["ETCD_BACKUP_RECIPEINT", "ETCD_BACKUP_RECIPIENT"],
+  ["ETCD_CLIENT_CERTAUTH", "ETCD_CLIENT_CERT_AUTH"],
+  ["etcd_client_cert_auth", "ETCD_CLIENT_CERT_AUTH"],
+  ["ETCD_PEER_CERT_AUTH", "ETCD_PEER_CLIENT_CERT_AUTH"],
+  ["ETCD_AUDIT_LOGS", "ETCD_AUDIT_LOG"],
+])("%s stops the start", (name, meant) => {
+  expect(outcome(secured, { environment: { [name]: "true" } })).toContain(`name it ${meant},`);
+});
+
+test("other variables do not", () => {
+  const service = [
+    "SERVICE_HOST",
+    "SERVICE_PORT",
+    "SERVICE_PORT_CLIENT",
+    "PORT",
+    "PORT_2379_TCP",
+    "PORT_2379_TCP_ADDR",
+  ];
+  const scripts = ["PEER_CRT_FILE", "CLIENT_CA_FILE", "CA_FILE", "PEER_CA_FILE", "DATA_DIRS", "ROOT_PASSWORD"];
+  const names = [...["", "CLIENT_", "PEER_"].flatMap((part) => service.map((name) => part + name)), ...scripts];
+  const environment = Object.fromEntries(names.map((name) => [`ETCD_${name}`, "1"]));
+  expect(outcome(secured, { environment })).toBe("run");
+  const misspelt = { environment: { ETCD_BACKUP_RECIPIENTS: "age1a" } };
+  expect(outcome("", misspelt)).toBe("run");
+  expect(outcome(`${secured} --backup-recipient=age1a`, misspelt)).toBe("run");
+});
