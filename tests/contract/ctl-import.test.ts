@@ -30,7 +30,7 @@ afterAll(async () => {
 });
 
 const ctl = (line: string, input: string | Uint8Array = "", io = {}) =>
-  etcdctl(server.endpoint, line.split(" "), input, io);
+  etcdctl(server.endpoint, line.split(" "), input, { outputColumns: 80, ...io });
 const stored = async () => {
   const { kvs } = await client.kv.get("", { prefix: true });
   return Object.fromEntries(kvs.map((kv) => [kv.key, kv.value].map((bytes) => Buffer.from(bytes).toString("latin1"))));
@@ -49,6 +49,16 @@ function afterWrite(number: number, after: () => unknown): void {
     return response;
   });
 }
+
+test("values reach a pipe only on request", async () => {
+  await client.kv.put("a", "stored");
+  await client.kv.put("ab", "deleted");
+  const piped = (flags: string) => ctl(`import - --format=env${flags}`, "a=new\n", { outputColumns: undefined });
+  expect((await piped("")).out).toMatch(/^~ a\n/);
+  expect((await piped(" --prefix=a --separator=b --delete")).out).not.toMatch(/"(stored|deleted|new)"/);
+  expect((await piped(" --show-values")).out).toMatch(/^~ a {2}"stored" -> "new"\n/);
+  expect((await piped(" --show-values --hide-values")).error).toContain("cannot be combined");
+});
 
 test("the guide's commands print what it shows", async () => {
   const page = readFileSync(join(repository, "docs/guides/etcdctl.md"), "utf8");

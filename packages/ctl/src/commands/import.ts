@@ -1,5 +1,5 @@
 import { badArguments, type FlagValues, flag, quote, stringFlag } from "@etcd-ts/cli";
-import type { Command } from "../context.js";
+import type { Command, Context } from "../context.js";
 import type { ImportOptions } from "../import-export/import-options.js";
 import { importFormats } from "../transfer/import-formats.js";
 import { groups } from "./groups.js";
@@ -36,7 +36,7 @@ other files go under --prefix.`,
         values: importFormats,
       },
     ),
-    flag("hide-values", "show only the names of the keys that differ, to keep secrets out of a log"),
+    flag("hide-values", "show only the names of the keys that differ, even on a terminal"),
     stringFlag(
       "missing-leases",
       "for a key whose lease does not exist: skip it, grant a lease with the same TTL, or detach it, so that it never expires",
@@ -45,21 +45,26 @@ other files go under --prefix.`,
     ),
     stringFlag("prefix", "where the names of a JSON, YAML or .env file go; an export must have no key outside it"),
     stringFlag("separator", "what follows the prefix and joins nested names", "/"),
+    flag("show-values", "show the values that differ, even if the output is not a terminal"),
   ],
   run: async (context) => {
-    const options = readOptions(context.args, context.flags);
+    const options = readOptions(context);
     const { runImport } = await import("../import-export/run-import.js");
     await runImport(context, options);
   },
 };
 
-function readOptions([path, surplus]: readonly string[], flags: FlagValues): ImportOptions {
+function readOptions({ args: [path, surplus], flags, io }: Context): ImportOptions {
   if (path === undefined || surplus !== undefined) {
     throw badArguments('import expects one argument <file>, or "-" for standard input');
   }
   // An unset shell variable must not turn into the deletion of every key.
   if (flags.bool("delete") && flags.string("prefix") === "")
     throw badArguments("--delete needs a --prefix that is not empty");
+  if (flags.bool("hide-values") && flags.bool("show-values"))
+    throw badArguments("--hide-values cannot be combined with --show-values");
+  // Any other output may be the log of a pipeline, which more people read than may read the keys.
+  const isTerminal = io.outputColumns !== undefined;
   return {
     path,
     format: flags.has("format") ? choice(flags, "format", importFormats) : undefined,
@@ -68,7 +73,7 @@ function readOptions([path, surplus]: readonly string[], flags: FlagValues): Imp
     policy: choice(flags, "missing-leases", policies),
     applies: flags.bool("apply"),
     deletes: flags.bool("delete"),
-    hidesValues: flags.bool("hide-values"),
+    hidesValues: flags.bool("hide-values") || !(isTerminal || flags.bool("show-values")),
     setsExitCode: flags.bool("exit-code"),
   };
 }
