@@ -50,7 +50,8 @@ tls:
     # Clients need a certificate of the authority in ca.crt.
     requireCertificate: true
   peer:
-    enabled: false
+    # It must be set, to true or false, with auth.enabled or tls.client.enabled. A running cluster cannot change it.
+    enabled: null
     secretName: ""
     # The common name that peers' certificates must have. With cert-manager it is NAME-peer. Without one, every
     # certificate of the authority that is valid for the names in the peer URLs counts as a peer.

@@ -50,6 +50,7 @@ export const variants: Readonly<Record<string, object>> = {
   },
   // What `helm upgrade --reuse-values` renders for a release of an earlier chart: it lacks the values added since.
   reused: { networkPolicy: null, updateStrategy: null, allowQuorumLoss: null, rollbackCheck: null },
+  unencrypted: { auth: { enabled: true }, tls: { peer: { enabled: false } } },
   issued: {
     tls: {
       peer: { enabled: true },
@@ -63,7 +64,9 @@ export const refusedValues: readonly (readonly [values: object, error: RegExp])[
   [{ replicas: 10 }, /replicas/],
   [{ replicas: 0 }, /set clusterSize/],
   [{ clusterSize: 5 }, /greater than replicas/],
-  [{ tls: { client: { enabled: true } } }, /needs tls.client.secretName/],
+  [{ auth: { enabled: true } }, /set tls.peer.enabled/],
+  [{ tls: { client: { enabled: true, secretName: "server" } } }, /set tls.peer.enabled/],
+  [{ tls: { client: { enabled: true }, peer: { enabled: false } } }, /needs tls.client.secretName/],
   [{ tls: { peer: { secretName: "peer" } } }, /without tls.peer.enabled/],
   [{ auth: { existingSecret: "root" } }, /without auth.enabled/],
   [{ backup: { recipients: ["age1a"] } }, /without backup.url/],

@@ -10,12 +10,13 @@ import { commandLineIn } from "./endpoint-probe.js";
 import { checkIdentity } from "./identity.js";
 import { gauge } from "./metric-values.js";
 import type { Diagnosis } from "./output.js";
+import { checkPeerPort } from "./peer-port.js";
 import { checkPreferredLeader } from "./preferred-leader.js";
 import { checkProgress } from "./progress.js";
 import { checkReplicas } from "./replicas.js";
 import { checkCertificates } from "./resources.js";
 import { type Survey, surveyCluster } from "./survey.js";
-import { askForClients, checkClientCertificates, checkPeerTrust } from "./trust.js";
+import { askForClients, checkClientCertificates, checkPeerTrust, showsRestriction } from "./trust.js";
 import { watchCluster } from "./watch.js";
 
 export async function diagnose(invocation: Context, connected: Connected): Promise<Diagnosis> {
@@ -65,6 +66,11 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
     ...(isSilent ? [] : validities.filter(({ severity }) => severity !== "ok" || trust[0]?.severity !== "warning")),
     ...trust,
     ...checkClientCertificates(clients, nowMs),
+    ...checkPeerPort({
+      members: state.members,
+      argumentsOf: ({ id }) => probes.get(id)?.arguments ?? [],
+      restrictsClients: isAuthEnabled || clients.some(showsRestriction),
+    }),
   ];
   const status = (["critical", "warning"] as const).find((level) => results.some(({ severity }) => severity === level));
   return { status: status ?? "healthy", state, results };

@@ -41,6 +41,11 @@ export function askForClients({ state, probes }: Survey, connected: Connected): 
   );
 }
 
+/** A member knows the authorities of its clients only if it requires certificates. */
+export function showsRestriction({ clients }: ClientReport): boolean {
+  return clients === "denied" || (typeof clients === "object" && clients.authorities.length > 0);
+}
+
 /** The pairs that fail, and their causes, are among the findings. */
 export function checkPeerTrust({ members }: ClusterState): readonly CheckResult[] {
   const directions = members.flatMap((from) =>
