@@ -3,7 +3,7 @@
 import { kv } from "@etcd-ts/api";
 import { EtcdClient, toText } from "@etcd-ts/client";
 import { GrpcChannel, unary } from "@etcd-ts/grpc";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { type Server, subject } from "../../harness/contract/client-servers.js";
 
 let server: Server;
@@ -77,3 +77,25 @@ it(`goes on with ${subject.name} from before authentication until long after its
   await client.auth.disable();
   await client.kv.put("a", "off again");
 });
+
+it("calls a credentials function for each login, so that a changed password needs no new client", async () => {
+  const own = await subject.start({ "bcrypt-cost": "4" });
+  let current: () => unknown = () => ({ username: "root", password: "first" });
+  const rotating = new EtcdClient({ endpoints: [own.endpoint], credentials: async () => current(), timeoutMs: 60_000 });
+  onTestFinished(async () => {
+    rotating.close();
+    await own.close();
+  });
+  await rotating.auth.userAdd("root", "first");
+  await rotating.auth.userGrantRole("root", "root");
+  await rotating.auth.enable();
+  await rotating.auth.userChangePassword("root", "second");
+  await expect(rotating.kv.put("a", "1")).rejects.toMatchObject({ reason: "authFailed" });
+  current = () => Promise.reject(new Error("the vault is sealed"));
+  await expect(rotating.kv.put("a", "2")).rejects.toThrow("the vault is sealed");
+  current = () => "second";
+  await expect(rotating.kv.put("a", "3")).rejects.toThrow("must return { username, password }");
+  current = () => ({ username: "root", password: "second" });
+  await rotating.kv.put("a", "4");
+  expect((await rotating.kv.get("a")).kvs).toMatchObject([{ version: 1 }]);
+}, 120_000);

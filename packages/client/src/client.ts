@@ -19,6 +19,7 @@ import { foreign } from "./foreign-options.js";
 import { type Bytes, toBytes } from "./keys.js";
 import { KvClient } from "./kv.js";
 import { LeaseClient } from "./lease.js";
+import { credentialsRule, loginOptions } from "./login.js";
 import { MaintenanceClient } from "./maintenance.js";
 import { Namespace } from "./namespace.js";
 import { check, checkOptions, is, oneOf, type Rule, type Rules } from "./options.js";
@@ -36,7 +37,8 @@ export interface EtcdClientOptions {
   readonly endpoints: readonly string[];
   /** If it is set, the client uses TLS even for endpoints without `https`. */
   readonly tls?: TlsOptions | undefined;
-  readonly credentials?: Credentials | undefined;
+  /** A function is called for each login, so that it can return a password that has changed. */
+  readonly credentials?: Credentials | (() => Credentials | Promise<Credentials>) | undefined;
   /** All keys begin with it on the server, and are named without it here, those of locks and elections too; "" = none. */
   readonly namespace?: Bytes | undefined;
   /**
@@ -73,7 +75,7 @@ export interface EtcdClientOptions {
 export interface TransportClientOptions {
   readonly transport: Transport;
   readonly clock?: ClientClock | undefined;
-  readonly credentials?: Credentials | undefined;
+  readonly credentials?: EtcdClientOptions["credentials"];
   /** All keys begin with it on the server, and are named without it here, those of locks and elections too; "" = none. */
   readonly namespace?: Bytes | undefined;
   readonly timeoutMs?: number | undefined;
@@ -93,15 +95,6 @@ const defaultKeepaliveTimeMs = 10_000;
 const defaultKeepaliveTimeoutMs = 5_000;
 /** Source: etcd client/v3/options.go defaultMaxCallSendMsgSize. */
 const defaultSendMessageBytesMax = 2 * 1024 * 1024;
-
-const credentialsRule: Rule = {
-  expected: "{ username, password } or { token }, with strings",
-  accepts: (value) => {
-    // Variables that are not set give undefined, which works where authentication is off.
-    const has = (name: string): boolean => name in Object(value) && is.string.accepts(Object(value)[name] ?? "");
-    return has("token") || (has("username") && has("password"));
-  },
-};
 
 /** Node also takes several PEM texts in an array. */
 const pemRule: Rule = { expected: is.bytes.expected, accepts: (value) => [value].flat().every(is.bytes.accepts) };
@@ -183,8 +176,7 @@ export class EtcdClient {
       timeoutMs: timeoutMs === 0 ? undefined : timeoutMs,
       attemptsMax: ("attemptsMax" in options ? options.attemptsMax : undefined) ?? attemptsMax,
       retryWrites: options.retryWrites ?? !("transport" in options),
-      token: credentials !== undefined && "token" in credentials ? credentials.token : undefined,
-      authenticate: credentials === undefined || "token" in credentials ? undefined : authenticator(credentials),
+      ...loginOptions(credentials),
     });
     this.#identity = identityOf(options, prefix);
     this.kv = new KvClient(this.#caller);
@@ -310,18 +302,6 @@ export class EtcdClient {
     this.lease.close();
     this.#caller.close();
   }
-}
-
-function authenticator({ username, password }: { readonly username: string; readonly password: string }) {
-  return async (caller: Caller): Promise<string | undefined> => {
-    try {
-      return (await new AuthClient(caller).authenticate(username, password)).token;
-    } catch (error) {
-      // Credentials are harmless while authentication is off.
-      if (isEtcdError(error) && error.reason === "authNotEnabled") return undefined;
-      throw error;
-    }
-  };
 }
 
 function socketTransport(

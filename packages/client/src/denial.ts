@@ -35,10 +35,15 @@ const verbs: Readonly<Record<string, string>> = {
 };
 
 export function identityOf(
-  { credentials }: { readonly credentials?: { readonly username: string } | { readonly token: string } | undefined },
+  {
+    credentials,
+  }: {
+    readonly credentials?: { readonly username: string } | { readonly token: string } | (() => unknown) | undefined;
+  },
   namespace: Uint8Array,
 ): Identity {
   if (credentials === undefined) return { user: "the user of the client's certificate or proxy", namespace };
+  if (typeof credentials === "function") return { user: "the user of the client's credentials", namespace };
   const user =
     "token" in credentials ? "the user of the client's token" : `user ${JSON.stringify(credentials.username)}`;
   return { user, namespace };
