@@ -15,13 +15,13 @@ import { hindrances } from "./desk.js";
 
 const manual = new Page("docs/operations/security.md");
 
-test("the console says why root's certificate is refused, and signs in with one without a common name", async () => {
+test("the console acts as its certificate's user, and asks for a password with one without a common name", async () => {
   const directory = mkdtempSync(join(tmpdir(), "etcd-console-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const env = { PATH: `${repository}/bin:${process.env.PATH}` };
   const run = (script, variables = {}) =>
     execFileSync("bash", ["-ec", script], { cwd: directory, env: { ...env, ...variables }, stdio: "pipe" });
-  run(manual.block("etcdutl cert init") + manual.block("etcd console").split("\n")[0]);
+  run(`${manual.block("etcdutl cert init")}etcdutl cert add certs --user console --no-common-name`);
   const member = await Member.start({
     name: "m1",
     command: [process.execPath, join(repository, "bin/etcd")],
@@ -47,27 +47,22 @@ test("the console says why root's certificate is refused, and signs in with one 
     let log = "";
     child.stderr.on("data", (text) => (log += text));
     await expect.poll(() => log, { timeout: 60_000 }).toContain("the console is ready");
-    return child;
+    return { child, url: /http:[^"]*\/console\//.exec(log)[0] };
   };
   const browser = await startChromium();
   onTestFinished(() => browser.close());
   const page = await browser.newPage();
 
   const withRoot = await serve("root");
-  await page.goto(`http://${address}/console/`);
-  await page.getByRole("alert").getByText("a certificate without a common name").waitFor();
-  const button = page.getByRole("button", { name: "Sign in" });
-  expect(await button.isDisabled()).toBe(true);
+  await page.goto(withRoot.url);
+  await page.getByText("greeting").first().waitFor();
   expect(await hindrances(page)).toEqual([]);
-  if (process.env.CONSOLE_SCREENSHOTS)
-    await page.screenshot({ path: `${process.env.CONSOLE_SCREENSHOTS}/common-name.png` });
-  withRoot.kill();
-  await once(withRoot, "exit");
+  withRoot.child.kill();
+  await once(withRoot.child, "exit");
 
-  // The open page notices the other certificate.
-  await serve("console");
+  await page.goto((await serve("console")).url);
   await page.getByLabel("User").fill("root");
   await page.getByLabel("Password").fill("change-this-password");
-  await button.click();
+  await page.getByRole("button", { name: "Sign in" }).click();
   await page.getByText("greeting").first().waitFor();
 });

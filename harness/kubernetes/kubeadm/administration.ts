@@ -22,10 +22,15 @@ export async function useConsole(cluster: Cluster): Promise<void> {
   await cluster.ensure({ size: 3, etcd: "etcd-ts" });
   const [machine] = cluster.machines;
   const get = (words: string): Promise<string> =>
-    machine.run(`curl --silent --show-error --fail http://localhost:2378${words}`);
+    machine.run(
+      `curl --silent --show-error --fail "$(grep -oE 'http://127.0.0.1:2378/[0-9a-f]{48}' console.log)"${words}`,
+    );
   await cluster.step("the console shows the members and an object", cluster.members, async () => {
-    const ended = machine.attempt(`echo $$ >console.pid\n${page.block("in_image etcd console")}`);
+    const ended = machine.attempt(
+      `echo $$ >console.pid\nexec >console.log 2>&1\n${page.block("in_image etcd console")}`,
+    );
     assert.match(await waitFor("console", () => get("/console/")), /<script/);
+    await assert.rejects(machine.run("curl --silent --fail http://localhost:2378/console/"));
     const report = await get("/console/cluster.json");
     for (const { name } of cluster.members) assert(report.includes(`"${name}"`), report);
     const key = btoa("/registry/namespaces/default");

@@ -75,7 +75,7 @@ async function saveSnapshots(machine: Machine): Promise<void> {
 /** `script` gives an interactive shell a terminal, which closes when `script` is killed. */
 async function hangUpConsole(machine: Machine): Promise<void> {
   const responds = async (): Promise<boolean> =>
-    (await machine.attempt("curl --silent --fail --output /dev/null http://localhost:2378/console/")).code === 0;
+    (await machine.attempt("curl --silent --output /dev/null http://localhost:2378/console/")).code === 0;
   machine.write("typed", page.block("in_image etcd console"));
   const ended = machine.attempt(`echo $$ >terminal.pid
     exec script --quiet --command 'bash --rcfile .bashrc -i' /dev/null < <(tail --follow --pid=$$ typed)`);

@@ -20,6 +20,7 @@ import { createClientLimits } from "../client-limits.js";
 import { forwarding } from "./forward.js";
 import { memberRequests } from "./member-request.js";
 import { ClusterMonitor } from "./monitor.js";
+import { behindToken } from "./token-gate.js";
 
 /** This command has neither `--host-whitelist` nor `--cors`. */
 const advice = {
@@ -35,7 +36,7 @@ export function consoleCommand(logger: Logger): Command<Invocation> {
       { name: "endpoints", type: "strings", default: "http://127.0.0.1:2379", help: "client URLs of the members" },
       stringFlag("listen-addr", "address to serve the console on", "127.0.0.1:2378"),
       stringFlag("cacert", "verify certificates of members using this CA bundle"),
-      stringFlag("cert", "identify to members using this certificate file"),
+      stringFlag("cert", "identify to members using this certificate file; the console's URL then has a random token"),
       stringFlag("key", "identify to members using this key file"),
       flag("insecure-skip-tls-verify", "do not verify certificates of members"),
     ],
@@ -71,13 +72,15 @@ export function consoleCommand(logger: Logger): Command<Invocation> {
         ]),
       );
       const hosts = hostRule({ whitelist: [], listenUrls: [listenUrl], advertisedUrls: [] });
-      const access = { cors: [], hosts, refusesCommonName: () => false };
-      const http = guarding(withAccess(routes, access, { logger, advice }), logger);
+      const access = { cors: [], hosts };
+      const open = withAccess(routes, access, { logger, advice });
+      const { base, handler } = flags.string("cert") === "" ? { base: "", handler: open } : behindToken(open);
+      const http = guarding(handler, logger);
       const server = new GrpcServer({ ...createClientLimits(logger).serverOptions, services: new Map(), http });
       // This reads the member list, so that the page's first report covers members that --endpoints does not name.
       await monitor.report(undefined);
       await server.listen({ host: listenUrl.host, port: Number(listenUrl.port), only: "http" });
-      logger.log("info", "the console is ready", { url: `http://${address}/console/` });
+      logger.log("info", "the console is ready", { url: `http://${address}${base}/console/` });
       // Until a signal ends the process.
       await new Promise(() => {});
     },

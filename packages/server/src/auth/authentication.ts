@@ -38,7 +38,7 @@ export interface AuthenticationPorts extends LoginMeans {
 export interface Credentials {
   /** First value of a metadata name. */
   header(name: string): string | undefined;
-  readonly peer: { readonly commonName: string | undefined; readonly isGateway?: true };
+  readonly peer: { readonly commonName: string | undefined };
   /** The call is the member's own. */
   readonly isMember?: boolean;
 }
@@ -150,14 +150,17 @@ export class Authentication {
 
   #certified(call: Credentials): Sender {
     const { table, trustsCertificates } = this.#ports;
-    if (!trustsCertificates || call.peer.commonName === undefined || isThroughGateway(call)) return nobody;
+    if (!trustsCertificates || call.peer.commonName === undefined || isRelayed(call)) return nobody;
     return { username: call.peer.commonName, authRevision: table.revision };
   }
 }
 
-/** As in etcd, a certificate grants no permissions to a call that came through a JSON gateway, ours or another. */
-export function isThroughGateway(call: Credentials): boolean {
-  return call.peer.isGateway === true || call.header("grpcgateway-accept") !== undefined;
+/** Go's JSON gateway marks its calls with this entry, and ours marks the requests of proxies and foreign pages. */
+export const relayedMetadata = ["grpcgateway-accept", "*/*"] as const;
+
+/** A certificate grants no permissions to a call that its holder makes for somebody else. */
+export function isRelayed(call: Pick<Credentials, "header">): boolean {
+  return call.header(relayedMetadata[0]) !== undefined;
 }
 
 /**

@@ -17,7 +17,6 @@ import { ProgressWatch } from "../cluster-report/progress-watch.js";
 import { clusterSurvey } from "../cluster-report/survey.js";
 import type { MemberConfig, TracingConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
-import type { AccessOptions } from "../http/access.js";
 import {
   type ClientHandlerParts,
   createClientHandler,
@@ -138,13 +137,10 @@ export class ClientPorts {
       gzip: nodeGzip,
       logger: env.logger,
     };
-    // Through the gateway, the common name would identify the gateway's connection and not the user.
-    const refusesCommonName = (): boolean =>
-      config.clientTls.clientCertAuth && config.enableGrpcGateway && member.auth.isEnabled;
     this.#server = clientServer(env, config, pressure, {
       services,
       adminRoute,
-      parts: { ...parts, refusesCommonName, progress: (options) => this.#progress.view(options) },
+      parts: { ...parts, progress: (options) => this.#progress.view(options) },
       lastHour: () => JSON.stringify(member.lastHour.report(env.clock.now())),
       times: (revisions) => JSON.stringify(revisionTimes(member.journal, revisions, env.clock.wallTime())),
       cluster: clusterSurvey(member, env.network),
@@ -270,7 +266,7 @@ export class ClientPorts {
 interface ClientServerParts {
   readonly services: ServiceTable;
   readonly adminRoute: AdminRoute | undefined;
-  readonly parts: HandlerParts & Pick<AccessOptions, "refusesCommonName"> & Pick<ClientHandlerParts, "progress">;
+  readonly parts: HandlerParts & Pick<ClientHandlerParts, "progress">;
   /** Returns the figures of the last hour as JSON, for the console. */
   readonly lastHour: () => string;
   readonly times: (revisions: readonly number[]) => string;
@@ -304,7 +300,6 @@ function httpHandler(
         listenUrls: [...config.listenClientUrls, ...config.listenClientHttpUrls],
         advertisedUrls: config.advertiseClientUrls,
       }),
-      refusesCommonName: parts.refusesCommonName,
     },
     process: processFacts,
     gateway: config.enableGrpcGateway

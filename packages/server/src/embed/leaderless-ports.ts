@@ -83,5 +83,5 @@ function reportOnly(env: Env, config: MemberConfig, member: Member): MemberHandl
   });
   const handler: MemberHandler = (exchange) =>
     (hasReport && pathOf(exchange) === "/console/cluster.json" ? report : unavailable)(exchange);
-  return withAccess(handler, { cors: config.cors, hosts, refusesCommonName: () => false });
+  return withAccess(handler, { cors: config.cors, hosts });
 }

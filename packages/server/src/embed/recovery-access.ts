@@ -6,6 +6,7 @@ import type { AdminRoute } from "@etcd-ts/grpc";
 import { type RecoveryPorts, RecoveryService } from "../bootstrap/recovery-service.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env, LineSink } from "../env.js";
+import { isRelayedRequest } from "../http/access.js";
 import { guarding, type MemberExchange } from "../http/guarded-exchange.js";
 import { type Password, recoveryRoute, respond } from "../http/recovery-route.js";
 import type { Member } from "../member/member.js";
@@ -51,7 +52,8 @@ async function authorize(
   if (action === "promote" && (member.leader === 0n || !(await isCurrent(member)))) {
     return unavailable("this member has no leader");
   }
-  const call = { header: (name: string) => exchange.headers[name], peer: exchange.peer };
+  const peer = isRelayedRequest(exchange) ? { commonName: undefined } : exchange.peer;
+  const call = { header: (name: string) => exchange.headers[name], peer };
   const caller = await authentication.checkLocally(call, password, exchange);
   const denial = "refusal" in caller ? caller.refusal : auth.refuseAdmin(caller);
   const user = "refusal" in caller ? (password?.name ?? "") : caller.username;

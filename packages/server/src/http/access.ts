@@ -10,14 +10,11 @@ import type { LogFields, Logger } from "../env.js";
 import type { MemberHandler } from "./guarded-exchange.js";
 import { type HostRule, hostName } from "./hosts.js";
 import { plainError, respondWith } from "./response.js";
-import { pathOf } from "./target.js";
 
 export interface AccessOptions {
   /** Origins whose pages may call besides our own; holding `*` = all. */
   readonly cors: readonly string[];
   readonly hosts: HostRule;
-  /** Returns true while client certificates are required, the gateway is served and auth is on. */
-  readonly refusesCommonName: () => boolean;
 }
 
 /** Where refusals are logged, and how the program's operator can allow a host name or the origin of a page. */
@@ -31,13 +28,14 @@ const memberAdvice = {
   origin:
     "to allow it, list the origin in --cors; for the console behind a proxy, let the proxy pass the Host header on",
 };
+const proxyHeaders = ["forwarded", "x-forwarded-for", "via", "x-forwarded-host", "x-forwarded-proto", "x-real-ip"];
 /** No host name is longer. */
 const loggedLengthMax = 300;
 
 /** Wraps the handlers of a client listener. */
 export function withAccess(
   handler: MemberHandler,
-  { cors, hosts, refusesCommonName }: AccessOptions,
+  { cors, hosts }: AccessOptions,
   { logger, advice = memberAdvice }: AccessLog = {},
 ): MemberHandler {
   // A browser or a proxy often hides the response that explains a refusal.
@@ -58,12 +56,6 @@ export function withAccess(
       return misdirected(hostName(host))(exchange);
     }
     exchange.target = exchange.target.replace(/^\/v3beta\//, "/v3/");
-    if (exchange.peer.commonName && pathOf(exchange).startsWith("/v3/") && refusesCommonName()) {
-      log(exchange, "rejecting HTTP request whose client certificate has a common name", {
-        advice: "the JSON gateway needs a certificate without a common name while auth is enabled",
-      });
-      return commonNameRefused(exchange);
-    }
     const allowedOrigin = allowsAll ? "*" : origins.has(origin) ? origin : undefined;
     if (allowedOrigin !== undefined) exchange.commonHeaders = corsHeaders(allowedOrigin, exchange.headers);
     else if (isFromForeignPage(exchange)) {
@@ -74,10 +66,6 @@ export function withAccess(
     handler(exchange);
   };
 }
-
-const commonNameRefused = respondWith(() =>
-  plainError(400, "CommonName of client sending a request against gateway will be ignored and not used as expected"),
-);
 
 const foreignPageRefused = respondWith(() =>
   plainError(
@@ -98,6 +86,17 @@ function isFromForeignPage({ method, headers }: Pick<HttpExchange, "method" | "h
   if (origin !== undefined) return !isOriginOf(origin, host);
   if (site === "none" || site === "same-origin") return false;
   return method !== "GET" || destination !== "document";
+}
+
+/**
+ * Whether the holder of the connection's certificate sends the request for somebody else, so that the certificate must name no
+ * user: a proxy for its clients, or a browser for a foreign page, even one that `--cors` allows.
+ */
+export function isRelayedRequest(request: Pick<HttpExchange, "method" | "headers">): boolean {
+  const { headers } = request;
+  if (proxyHeaders.some((name) => headers[name] !== undefined)) return true;
+  // A connection with a certificate has TLS, and so has a page of our own that uses it.
+  return isFromForeignPage(request) || /^http:/i.test(headers["origin"] ?? "");
 }
 
 /** The scheme is not compared: a proxy may have taken TLS off. `null`, the origin of files and sandboxes, is no one's. */

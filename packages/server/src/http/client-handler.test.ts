@@ -67,7 +67,7 @@ function parts(access: Partial<ClientHandlerParts["access"]> = {}): ClientHandle
     counts,
     metrics: { contentType: "text/plain; version=0.0.4; charset=utf-8", exposition: async () => "up 1\n" },
     logger: { log: () => undefined },
-    access: { cors: ["*"], hosts: () => true, refusesCommonName: () => false, ...access },
+    access: { cors: ["*"], hosts: () => true, ...access },
     process: {
       runtimeVersion: "node v20.19.0",
       commandLine: ["etcd", "--name=a"],
@@ -393,19 +393,11 @@ describe("access", () => {
       expect(await asked({ listenUrls: urls("http://127.0.0.1:1,http://0.0.0.0:2379") })("evil.com")).toBe(200);
     });
   });
-
-  test("certificates with a name are kept from the gateway while auth needs them", async () => {
-    const handler = createClientHandler(parts({ refusesCommonName: () => true }));
-    const peer = { tls: true, commonName: "root" };
-    expect((await ask(handler, "/v3beta/kv/range", { peer })).status).toBe(400);
-    expect((await ask(handler, "/health", { peer })).status).toBe(200);
-  });
 });
 
 test.each([
   ["--host-whitelist", { hosts: () => false }, { headers: { host: "etcd.test:443" } }, { host: "etcd.test" }],
   ["--cors", { cors: [] }, { headers: { host: "a", origin: "https://app.test" } }, { origin: "https://app.test" }],
-  ["common name", { refusesCommonName: () => true }, { peer: { tls: true, commonName: "root" } }, {}],
 ])("a refusal is logged with advice about %s", async (remedy, access, request, fields) => {
   const log = vi.fn();
   await ask(createClientHandler({ ...parts(), logger: { log } }), "/v3/kv/range", request);

@@ -17,7 +17,9 @@ import {
   sizeOfPieces,
   slowClient,
 } from "@etcd-ts/grpc";
+import { relayedMetadata } from "../auth/authentication.js";
 import type { Timer } from "../env.js";
+import { isRelayedRequest } from "./access.js";
 import type { ConnectionBacklog, GatewayBudget, HeldResponse } from "./gateway-backlog.js";
 import type { CallHead } from "./gateway-metadata.js";
 import type { MemberExchange } from "./guarded-exchange.js";
@@ -106,7 +108,9 @@ export class GatewayCall implements ServerCall, HeldResponse {
     this.path = method.path;
     this.arrivedMs = arrivedMs;
     this.#observer = observer;
-    this.metadata = head.metadata;
+    const isRelayed = exchange.peer.commonName !== undefined && isRelayedRequest(exchange);
+    // It comes first, so that no entry of the client hides it.
+    this.metadata = isRelayed ? [relayedMetadata, ...head.metadata] : head.metadata;
     this.peer = { ...exchange.peer, isGateway: true };
     this.timeoutMs = head.timeoutMs;
     this.#method = method;

@@ -9,7 +9,7 @@ import { errorSpecs, isEtcdError, watch } from "@etcd-ts/api";
 import { type Connection, EtcdClient, type LeaseHolder, singleConnection } from "@etcd-ts/client";
 import type { ByteBudget } from "@etcd-ts/grpc";
 import { connectInProcess, type MetadataEntries, type ServiceTable, type Status, StatusCode } from "@etcd-ts/grpc";
-import { isThroughGateway } from "../auth/authentication.js";
+import { isRelayed, relayedMetadata } from "../auth/authentication.js";
 import type { Clock } from "../env.js";
 import { keptBytesBudget } from "../scheduler/kept-bytes.js";
 import { keptRequests } from "../scheduler/limits.js";
@@ -62,8 +62,6 @@ const tokenNames: ReadonlySet<string> = new Set(["token", "authorization"]);
 
 /** Carries the common name of the caller's certificate to `Admission.admitOwn`, which alone believes it. */
 export const commonNameHeader = "caller-common-name";
-/** Marks the calls that are made for a client of the JSON gateway. See `isThroughGateway`. */
-const gatewayMetadata = ["grpcgateway-accept", "*/*"] as const;
 
 /**
  * Says to `Admission.admitOwn`, which alone believes it, that the member itself calls: it takes back what a caller has left
@@ -110,7 +108,7 @@ export function serve(
     const { commonName } = call.peer;
     const metadata = call.metadata.filter(([name]) => tokenNames.has(name));
     if (commonName !== undefined) metadata.push([commonNameHeader, commonName]);
-    if (commonName !== undefined && isThroughGateway(call)) metadata.push(gatewayMetadata);
+    if (commonName !== undefined && isRelayed(call)) metadata.push(relayedMetadata);
     metadata.push([flowHeader, flow]);
     await work({ signal: controller.signal, metadata });
   };
