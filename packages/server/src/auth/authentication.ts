@@ -12,6 +12,7 @@ import type { AuthTable, Sender } from "@etcd-ts/store";
 import type { ProposalOutcome } from "../consensus/proposals.js";
 import type { Logger } from "../env.js";
 import type { Refusal } from "../refusal.js";
+import { relayedMetadata } from "../relayed-call.js";
 import type { TimedCall } from "../scheduler/overload.js";
 import type { Passwords, Refused } from "./passwords.js";
 import type { Tokens, WaitForIndex } from "./tokens.js";
@@ -154,9 +155,6 @@ export class Authentication {
     return { username: call.peer.commonName, authRevision: table.revision };
   }
 }
-
-/** Go's JSON gateway marks its calls with this entry, and ours marks the requests of proxies and foreign pages. */
-export const relayedMetadata = ["grpcgateway-accept", "*/*"] as const;
 
 /** A certificate grants no permissions to a call that its holder makes for somebody else. */
 export function isRelayed(call: Pick<Credentials, "header">): boolean {

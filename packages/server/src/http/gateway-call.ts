@@ -17,8 +17,8 @@ import {
   sizeOfPieces,
   slowClient,
 } from "@etcd-ts/grpc";
-import { relayedMetadata } from "../auth/authentication.js";
 import type { Timer } from "../env.js";
+import { relayedMetadata } from "../relayed-call.js";
 import { isRelayedRequest } from "./access.js";
 import type { ConnectionBacklog, GatewayBudget, HeldResponse } from "./gateway-backlog.js";
 import type { CallHead } from "./gateway-metadata.js";
