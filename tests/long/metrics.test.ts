@@ -51,6 +51,10 @@ const drivenByParts: Readonly<Record<string, readonly [file: string, text: strin
   etcd_ts_uptime_seconds: [resources, "etcd_ts_uptime_seconds"],
   etcd_ts_overload_refusals_total: ["../../../tests/long/overload.test.ts", "etcd_ts_overload_refusals_total"],
   etcd_ts_quarantined: [damagedRows, "etcd_ts_quarantined 1"],
+  etcd_ts_peer_checksum_mismatches_total: [
+    "../../../tests/e2e/peer-checksums.test.ts",
+    "etcd_ts_peer_checksum_mismatches_total",
+  ],
   etcd_ts_checksum_failures_total: [damagedRows, "etcd_ts_checksum_failures_total [1-9]"],
   etcd_ts_scrubbed_bytes_total: [damagedRows, "etcd_ts_scrubbed_bytes_total [1-9]"],
   etcd_ts_scrub_last_completed_timestamp_seconds: [damagedRows, "etcd_ts_scrub_last_completed_timestamp_seconds [1-9]"],

@@ -312,6 +312,8 @@ export interface Network {
   openStream(request: StreamRequest): Promise<PeerStream>;
   /** Closes the idle connections that posts to the host and port of this URL would use. */
   closeIdle?(url: string): void;
+  /** Counts the streams, requests and responses that have arrived with a wrong checksum. */
+  checksumMismatches?(): number;
   serve(url: string, handler: (request: ServedRequest) => void): Promise<Listener>;
 }
 

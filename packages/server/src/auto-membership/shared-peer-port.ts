@@ -38,6 +38,7 @@ export class SharedPeerPort {
       post: (request) => underlying.post(request),
       openStream: (request) => underlying.openStream(request),
       closeIdle: (url) => underlying.closeIdle?.(url),
+      checksumMismatches: () => underlying.checksumMismatches?.() ?? 0,
       serve: async (url, handler) => {
         this.#serveMember = (request) => {
           handlers.observe?.(request);

@@ -103,6 +103,7 @@ export class ClientPorts {
     this.#tls = tls;
     const pressure = new ClientPressure(env, member.metrics, memoryLimitOf(config), countReceivedBytes);
     observePeerLimits(env.network, (limit, address) => pressure.reportPeerLimit(limit, address));
+    member.metrics.peerChecksumMismatches = () => env.network.checksumMismatches?.() ?? 0;
     const audit = auditLines && this.#auditLog(member, auditLines);
     this.#quotas = new Quotas(member);
     this.#gate = new QuarantineGate(member);

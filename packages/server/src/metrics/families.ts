@@ -395,6 +395,11 @@ export const families: readonly Family[] = [
     "1 while the members' data differ and no version has a majority.",
     (m) => m.dataDisputed,
   ),
+  counter(
+    "etcd_ts_peer_checksum_mismatches_total",
+    "Streams, requests and responses from other members that were damaged on the way.",
+    (m) => m.peerChecksumMismatches(),
+  ),
   counter("etcd_ts_checksum_failures_total", "Reads of the database that found damage.", (m) => m.checksumFailures),
   counter(
     "etcd_ts_repairs_total",

@@ -177,6 +177,7 @@ export class MemberMetrics {
   /** The label is the action. */
   readonly autoMaintenance: LabelledNumbers = new LabelledNumbers();
   checksumFailures = 0;
+  peerChecksumMismatches: () => number = () => 0;
   /** `blocked` is 1 while no peer is able to send a copy. */
   readonly repair = { completed: 0, failures: 0, blocked: 0, receivedBytes: 0, sentBytes: 0 };
   /** The size is 0 without `--join`. */

@@ -21,8 +21,10 @@ import {
 } from "@etcd-ts/grpc";
 import { parseUrl } from "@etcd-ts/store";
 import type { Listener, Network, PeerStream, PostRequest, ServedBody, ServedRequest } from "../../env.js";
+import { withChecksums } from "../../peers/checksummed-network.js";
 import type { ClientLimit } from "../../refusal.js";
 import { handshakeFault } from "../../tls/handshake-faults.js";
+import { nodeDigest } from "../encoding/digest.js";
 import { ChunkWriter } from "./chunk-writer.js";
 import { placeOf } from "./peer-dialer.js";
 import { PeerPosts } from "./peer-posts.js";
@@ -159,7 +161,7 @@ export function createNetwork(
   const clientTls = (): DialTls => tls?.client() ?? {};
   const posts = new PeerPosts(clientTls);
   const onLimit: PeerLimitListener = (limit, address) => limitListeners.get(network)?.(limit, address);
-  const network: Network = {
+  const unchecked: Network = {
     post: (options) => posts.send(options).catch(throwInGoWords),
     closeIdle: (url) => posts.closeIdle(url),
 
@@ -177,6 +179,7 @@ export function createNetwork(
       return servePort(port, handler, { tls: isOverTls(url.url) ? tls : undefined, limits, onLimit });
     },
   };
+  const network = withChecksums(unchecked, nodeDigest.crc32c);
   return network;
 }
 
