@@ -12,6 +12,7 @@ import type { AuthTable, Sender } from "@etcd-ts/store";
 import type { ProposalOutcome } from "../consensus/proposals.js";
 import type { Logger } from "../env.js";
 import type { Refusal } from "../refusal.js";
+import { relayedMetadata } from "../relayed-call.js";
 import type { TimedCall } from "../scheduler/overload.js";
 import type { Passwords, Refused } from "./passwords.js";
 import type { Tokens, WaitForIndex } from "./tokens.js";
@@ -38,7 +39,7 @@ export interface AuthenticationPorts extends LoginMeans {
 export interface Credentials {
   /** First value of a metadata name. */
   header(name: string): string | undefined;
-  readonly peer: { readonly commonName: string | undefined; readonly isGateway?: true };
+  readonly peer: { readonly commonName: string | undefined };
   /** The call is the member's own. */
   readonly isMember?: boolean;
 }
@@ -150,14 +151,14 @@ export class Authentication {
 
   #certified(call: Credentials): Sender {
     const { table, trustsCertificates } = this.#ports;
-    if (!trustsCertificates || call.peer.commonName === undefined || isThroughGateway(call)) return nobody;
+    if (!trustsCertificates || call.peer.commonName === undefined || isRelayed(call)) return nobody;
     return { username: call.peer.commonName, authRevision: table.revision };
   }
 }
 
-/** As in etcd, a certificate grants no permissions to a call that came through a JSON gateway, ours or another. */
-export function isThroughGateway(call: Credentials): boolean {
-  return call.peer.isGateway === true || call.header("grpcgateway-accept") !== undefined;
+/** A certificate grants no permissions to a call that its holder makes for somebody else. */
+export function isRelayed(call: Pick<Credentials, "header">): boolean {
+  return call.header(relayedMetadata[0]) !== undefined;
 }
 
 /**

@@ -17,7 +17,6 @@ import { ProgressWatch } from "../cluster-report/progress-watch.js";
 import { clusterSurvey } from "../cluster-report/survey.js";
 import type { MemberConfig, TracingConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
-import type { AccessOptions } from "../http/access.js";
 import {
   type ClientHandlerParts,
   createClientHandler,
@@ -104,6 +103,7 @@ export class ClientPorts {
     this.#tls = tls;
     const pressure = new ClientPressure(env, member.metrics, memoryLimitOf(config), countReceivedBytes);
     observePeerLimits(env.network, (limit, address) => pressure.reportPeerLimit(limit, address));
+    member.metrics.peerChecksumMismatches = () => env.network.checksumMismatches?.() ?? 0;
     const audit = auditLines && this.#auditLog(member, auditLines);
     this.#quotas = new Quotas(member);
     this.#gate = new QuarantineGate(member);
@@ -138,13 +138,10 @@ export class ClientPorts {
       gzip: nodeGzip,
       logger: env.logger,
     };
-    // Through the gateway, the common name would identify the gateway's connection and not the user.
-    const refusesCommonName = (): boolean =>
-      config.clientTls.clientCertAuth && config.enableGrpcGateway && member.auth.isEnabled;
     this.#server = clientServer(env, config, pressure, {
       services,
       adminRoute,
-      parts: { ...parts, refusesCommonName, progress: (options) => this.#progress.view(options) },
+      parts: { ...parts, progress: (options) => this.#progress.view(options) },
       lastHour: () => JSON.stringify(member.lastHour.report(env.clock.now())),
       times: (revisions) => JSON.stringify(revisionTimes(member.journal, revisions, env.clock.wallTime())),
       cluster: clusterSurvey(member, env.network),
@@ -270,7 +267,7 @@ export class ClientPorts {
 interface ClientServerParts {
   readonly services: ServiceTable;
   readonly adminRoute: AdminRoute | undefined;
-  readonly parts: HandlerParts & Pick<AccessOptions, "refusesCommonName"> & Pick<ClientHandlerParts, "progress">;
+  readonly parts: HandlerParts & Pick<ClientHandlerParts, "progress">;
   /** Returns the figures of the last hour as JSON, for the console. */
   readonly lastHour: () => string;
   readonly times: (revisions: readonly number[]) => string;
@@ -304,7 +301,6 @@ function httpHandler(
         listenUrls: [...config.listenClientUrls, ...config.listenClientHttpUrls],
         advertisedUrls: config.advertiseClientUrls,
       }),
-      refusesCommonName: parts.refusesCommonName,
     },
     process: processFacts,
     gateway: config.enableGrpcGateway
