@@ -103,6 +103,18 @@ describe(`safe writes with ${subject.name}`, () => {
     expect([await raw.get("foreign"), lock.isHeld()]).toEqual([undefined, true]);
   });
 
+  it("only a write that would detach an announced key is refused", async () => {
+    const here = await etcd.announce("k/host", "up", { ttl });
+    const down = raw.op.put("host", "down");
+    await expect(etcd.commit({ then: [down] })).rejects.toThrow("is announced");
+    await expect(raw.put("host", "down", { ttl: 3600 })).rejects.toThrow("is announced");
+    await expect(raw.update("host", () => "down", { ttl: 3600 })).rejects.toThrow("is announced");
+    await etcd.client.kv.put("k/host", "theirs");
+    expect((await raw.update("host", (value) => `${value}!`)).value).toBe("theirs!");
+    await here.release();
+    expect(await etcd.commit({ then: [down] })).toBe(true);
+  });
+
   it("an announcement changes its value, keeps it through a loss, and takes it along", async () => {
     const codec = json(z.object({ state: z.enum(["up", "draining"]) }));
     const hosts = etcd.keyspace("hosts/", codec);

@@ -7,7 +7,7 @@ import type { EtcdClient } from "../client.js";
 import { waitForDeletion } from "../concurrency/deletion.js";
 import { Session } from "../concurrency/session.js";
 import type { WriteOptions } from "../fence.js";
-import { toBytes } from "../keys.js";
+import { toBytes, toText } from "../keys.js";
 import { compare, fenceRules, op, type Txn } from "../ops.js";
 import { callRules, check, checkOptions, is, type Rules } from "../options.js";
 import { backOff, boundedInScope, isTemporary, persistently, throwIfOver } from "../persist.js";
@@ -42,25 +42,41 @@ export interface AnnounceOptions<T = string> extends HoldOptions, WriteOptions {
 const setRules: Rules = { ...callRules, ...fenceRules };
 const announceRules: Rules = { ...holdRules, ...fenceRules, codec: is.object };
 
-/** For each client, how many announcements it has of each key. The keys are latin1 strings. */
-const announced: WeakMap<EtcdClient, Map<string, number>> = new WeakMap();
+/** For each client, the current lease of each of its announcements, by key. The keys are latin1 strings. */
+const announced: WeakMap<EtcdClient, Map<string, Set<() => bigint>>> = new WeakMap();
 
-/** A put without a lease would detach the key from its announcement, and it would then never expire. */
-export function refuseAnnounced(client: EtcdClient, key: string): void {
-  if (announced.get(client)?.has(latin1FromBytes(toBytes(key))) !== true) return;
+/** The leases of the client's announcements of a key. */
+export function announcedLeases(client: EtcdClient, key: string | Uint8Array): bigint[] {
+  const leases = announced.get(client)?.get(latin1FromBytes(toBytes(key))) ?? [];
+  return [...leases].map((current) => current());
+}
+
+/** A put under another lease or none would detach the key from its announcement, and it would then outlive that. */
+export function refuseAnnounced(client: EtcdClient, key: string | Uint8Array, lease: bigint): void {
+  const leases = announcedLeases(client, key);
+  if (leases.length === 0 || leases.includes(lease)) return;
   throw new TypeError(
-    `${JSON.stringify(key)} is announced, and a put would make it permanent; use the announcement's set`,
+    `${JSON.stringify(toText(toBytes(key)))} is announced, and a put would make it outlive the announcement; use the announcement's set`,
   );
 }
 
-function recordUntil(over: AbortSignal, client: EtcdClient, key: string): void {
+/** Does the same for the puts of a transaction, at any depth. */
+export function refuseAnnouncedIn(client: EtcdClient, { success = [], failure = [] }: Txn): void {
+  for (const { request } of [...success, ...failure]) {
+    if (request?.kind === "requestTxn") refuseAnnouncedIn(client, request.value);
+    if (request?.kind !== "requestPut" || request.value.ignoreLease) continue;
+    refuseAnnounced(client, request.value.key ?? "", request.value.lease ?? 0n);
+  }
+}
+
+function recordUntil(over: AbortSignal, client: EtcdClient, key: string, lease: () => bigint): void {
   const name = latin1FromBytes(toBytes(key));
-  const counts = announced.get(client) ?? new Map<string, number>();
-  announced.set(client, counts.set(name, (counts.get(name) ?? 0) + 1));
+  const byKey = announced.get(client) ?? new Map<string, Set<() => bigint>>();
+  const leases = (byKey.get(name) ?? new Set()).add(lease);
+  announced.set(client, byKey.set(name, leases));
   over.addEventListener("abort", () => {
-    const count = (counts.get(name) ?? 0) - 1;
-    if (count > 0) counts.set(name, count);
-    else counts.delete(name);
+    leases.delete(lease);
+    if (leases.size === 0) byKey.delete(name);
   });
 }
 
@@ -129,7 +145,7 @@ class Announcer<T> implements Announcement<T> {
     const written = await boundedInScope(client, options, ({ signal }) =>
       persistently(client, signal, () => this.#put(signal, options.fence), mayPass),
     );
-    recordUntil(this.#over.signal, client, this.#key);
+    recordUntil(this.#over.signal, client, this.#key, () => (this.#written as Written).session.leaseId);
     this.#running = this.#maintain(written);
     scope?.addEventListener("abort", () => this.#over.abort(), { signal: this.#over.signal });
   }

@@ -5,7 +5,7 @@ import { bounded, type Wait } from "../bounds.js";
 import { toBytes, toText } from "../keys.js";
 import { check, is } from "../options.js";
 import type { ClientClock } from "../transport.js";
-import { type Codec, InvalidValueError, isPlain } from "./codec.js";
+import { type Codec, InvalidValueError, isJson, isPlain } from "./codec.js";
 import { type Encoding, editOf } from "./update-edit.js";
 
 /** A key with its value, as it was read or written. In JSON, its `lease` is a decimal string. */
@@ -42,7 +42,8 @@ export function pairsPutBy(events: readonly Event[]): (KeyValue | undefined)[] {
 
 /** A value that is ready to be written, once `checking` has resolved. */
 export interface Encoded<T> {
-  readonly bytes: Uint8Array;
+  /** For an update, they too are known only then. */
+  bytes: Uint8Array;
   /** It rejects if an asynchronous check refuses the value. */
   readonly checking: Promise<unknown> | undefined;
   /** What the write resolves with. */
@@ -90,17 +91,22 @@ export class Entries<T> {
       const why = cause instanceof Error ? cause.message : String(cause);
       throw new TypeError(`the value for ${JSON.stringify(this.prefix + key)} cannot be encoded: ${why}`, { cause });
     };
+    const resultOf = (output: unknown): T => {
+      if (codec.transforms === true) return output as T;
+      if (typeof output !== "boolean" || typeof value !== "object" || value === null || !isJson(codec))
+        return value as T;
+      throw new TypeError(`it would be read as ${output}; the function given to json must return the value, or throw`);
+    };
     try {
-      const bytes = toBytes((encoding ?? codec).encode(value));
+      const written = encoding === undefined ? codec.encode(value) : encoding(value);
+      const isMerged = encoding !== undefined && isJson(codec) && written instanceof Promise;
+      const bytes = isMerged ? new Uint8Array() : toBytes(written as Uint8Array);
       if (isPlain(codec) || codec.decode === undefined) return { bytes, checking: undefined, value: value as T };
-      const read = codec.decode(bytes.slice());
-      const resultOf = (output: unknown): T => (codec.transforms === true ? output : value) as T;
-      if (!isThenable(read) && encoding?.verify === undefined)
-        return { bytes, checking: undefined, value: resultOf(read) };
+      const read = isMerged ? undefined : codec.decode(bytes.slice());
+      if (!isMerged && !isThenable(read)) return { bytes, checking: undefined, value: resultOf(read) };
       const finish = async (): Promise<void> => {
-        const output = await read;
-        await encoding?.verify?.(bytes, output);
-        encoded.value = resultOf(output);
+        const done = isMerged ? await written : { bytes, read: await read };
+        [encoded.bytes, encoded.value] = [done.bytes, resultOf(done.read)];
       };
       const encoded: Encoded<T> = { bytes, checking: finish().catch(refuse), value: value as T };
       // An operation that is never committed must not end the process.

@@ -8,6 +8,7 @@ import type { WriteOptions } from "../fence.js";
 import { checksOf, type ExpiringOp, type Op, type Txn } from "../ops.js";
 import { checkOptions, type Rules } from "../options.js";
 import { afterChecks, beforeWrite, wholeCall } from "../whole-call.js";
+import { refuseAnnouncedIn } from "./announcement.js";
 
 /** When a written key is deleted. At most one of the two; by default never. */
 export interface ExpiryOptions extends WriteOptions {
@@ -34,12 +35,15 @@ export function checkExpiry<T extends ExpiryOptions>(
 
 /**
  * Runs a transaction whose puts may have a `ttl`. Puts with the same one share a lease. `leases` has the ids by `ttl`.
+ * A put that would detach a key from the client's announcement is refused, unless the caller has judged that and passes `mayDetach`.
  */
 export async function expiringTxn(
   client: EtcdClient,
   { compare, success = [], failure = [] }: Txn,
   given: WriteOptions,
+  { mayDetach = false }: { readonly mayDetach?: boolean } = {},
 ): Promise<{ readonly response: WithHeader<TxnResponse>; readonly leases: ReadonlyMap<number, bigint> }> {
+  if (!mayDetach) refuseAnnouncedIn(client, { success, failure });
   const leases = new Map<number, bigint>();
   const ttls = ttlsOf([...success, ...failure]);
   if (ttls.size === 0) return { response: await client.kv.txn({ compare, success, failure }, given), leases };

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
@@ -11,9 +12,9 @@ async function updated(codec, stored, change) {
   const entries = new Entries("", codec, () => {}, nodeClock);
   const value = await codec.decode(toBytes(stored));
   const edit = entries.editOf(toBytes(stored), value);
-  const { bytes, checking } = entries.encode("k", change(value), edit);
-  await checking;
-  return toText(bytes);
+  const encoded = entries.encode("k", change(value), edit);
+  await encoded.checking;
+  return toText(encoded.bytes);
 }
 
 const inPlace = (change) => (value) => {
@@ -24,6 +25,10 @@ const n = z.number();
 const ms = n.transform((seconds) => seconds * 1000);
 const list = (item) => json(z.object({ items: z.array(z.object(item)) }));
 const people = '{"items":[{"id":1,"by":"ada"},{"id":2,"by":"bob"},{"id":3,"by":"eve"}]}';
+const item = z.object({ id: n, n });
+const job = z
+  .object({ id: n, locked_by: z.string().optional() })
+  .transform((o) => ({ id: o.id, lockedBy: o.locked_by }));
 const [a, b] = ["7587869753155469573", "7587869753155469574"];
 
 describe.each([
@@ -40,7 +45,7 @@ describe.each([
     ["a date", json(z.object({ n, at: z.coerce.date() })), '"at":"2020-01-01"'],
     ["a set", json(z.object({ n, s: z.array(n).transform((all) => new Set(all)) })), '"s":[1,1]'],
     ["a bigint", json(z.object({ n, id: z.coerce.bigint() })), '"id":"12"'],
-    ["a default", json(z.object({ n, d: n.default(Math.random) })), '"x":0'],
+    ["a default", json(z.object({ n, d: n.default(7) })), '"x":0'],
     ["a sorted array", json(z.object({ n, s: z.array(n).transform((all) => all.toSorted()) })), '"s":[2,1]'],
     ["a large integer", json(), `"id":${a}`],
     ["other numbers", json(), '"x":[1.10,1e400,-0,0.12345678901234567890]'],
@@ -70,7 +75,7 @@ it.each([
   ],
   [json(), `\ufeff {"id":${a}}\n`, ({ id }) => ({ ids: [id] }), `\ufeff {"ids":[${a}]}\n`],
   [json(), `[{"id":${a}},{"id":${b}}]`, (all) => all.reverse(), `[{"id":${b}},{"id":${a}}]`],
-  [json(), `[{"id":${a}},{"id":${b}}]`, (all) => [{ ...all[1], n: 1 }], `[{"id":${b},"n":1}]`],
+  [json(), `[{"id":${a}},{"id":${b}}]`, (all) => [Object.assign(all[1], { n: 1 })], `[{"id":${b},"n":1}]`],
   [
     list({ t: ms }),
     '{"items":[{"t":1},{"t":2}]}',
@@ -88,7 +93,6 @@ it.each([
   [(items) => items.filter(({ id }) => id !== 2), "1ada 3eve"],
   [(items) => structuredClone(items).slice(1), "2bob 3eve"],
   [(items) => [...items.slice(1), { id: 4 }], "2bob 3eve 4"],
-  [(items) => items.map((item) => ({ ...item, id: item.id + 1 })), "2ada 3bob 4eve"],
   [inPlace((items) => items[1].id++), "1ada 3bob 3eve"],
 ])("hidden fields stay with their items: %s", async (change, expected) => {
   const { items } = JSON.parse(await updated(list({ id: n }), people, ({ items }) => ({ items: change(items) })));
@@ -96,10 +100,12 @@ it.each([
 });
 
 class Money {
-  add() {}
+  #cents = 1;
+  add() {
+    return this.#cents;
+  }
 }
 
-const sorted = json(z.array(n).transform((all) => all.toSorted()));
 const renamed = json(z.object({ a_b: n }).transform(({ a_b }) => ({ aB: a_b })));
 
 it.each([
@@ -112,18 +118,23 @@ it.each([
     ({ items }) => ({ items: [...items, { ...items[0], t: 2 }] }),
   ],
   ["the value would not be read", json(ms), "5", (t) => t + 1],
-  ["would not be read", sorted, "[3,1,2]", inPlace((all) => all.splice(0, 1, 9))],
+  ["would not be read", json(z.array(n).transform((all) => all.toReversed())), "[1,2]", (all) => [...all, 3]],
+  ["would not be read", json(n.transform((ms) => Math.floor(ms / 1000))), "5000", (s) => s + 1],
+  ["would not be read", json(z.any().transform((x) => x === "on")), '"off"', () => true],
+  ["would not be read", json(n.max(10).catch(0)), "10", (x) => x + 1],
+  ["would not be read", json(z.enum(["a", "b"]).catch("a")), '"b"', () => "c"],
+  ["would not be read", json(z.string().transform((s) => `$${s}`)), '"5"', () => "$6"],
+  ['"lockedBy" would not', json(job), '{"id":1}', (j) => ({ ...j, lockedBy: "w" })],
+  ["renamed", list({ id: n }), people, ({ items }) => ({ items: items.map((item) => ({ ...item, id: item.id + 1 })) })],
+  ["renamed", json(z.array(item)), '[{"id":0,"n":5,"x":1},{"id":1,"n":6}]', (all) => [{ ...all[1], id: 0 }]],
+  ["too large", json(), `{"id":${a}}`, ({ id }) => ({ id: String(id) })],
+  ["too large", json(), `{"id":${a}}`, ({ id }) => ({ id, url: `/u-${id}` })],
   ['"aB" would not be read', renamed, '{"a_b":1}', () => ({ aB: 2 })],
-  [
-    "other items than are stored",
-    json(z.array(n).transform((all) => all.filter(Boolean))),
-    "[0,1]",
-    (all) => [...all, 2],
-  ],
+  ["would not be read", json(z.array(n).transform((all) => all.filter(Boolean))), "[1]", (all) => [...all, 0]],
   ["reordered", list({ id: n }), people, inPlace(({ items }) => items.reverse())],
   ["reordered", list({ id: n }), people, ({ items }) => ({ items: structuredClone(items).reverse() })],
   [
-    "reordered",
+    "new item in place",
     list({ id: n }),
     people,
     ({ items }) => ({ items: items.map((item) => ({ ...item, id: 0 })).reverse() }),
@@ -147,11 +158,134 @@ it.each([
   await expect(updated(codec, stored, change)).rejects.toThrow(message);
 });
 
-it("the callback's values keep no marks", async () => {
-  let kept;
-  await updated(list({ id: n }), people, ({ items }) => {
-    kept = [items[0], { ...items[1] }];
-    return { items: kept };
+it("the callback sees exactly what the schema gives", async () => {
+  let isEqual = false;
+  await updated(list({ id: n }), people, (value) => {
+    isEqual = isDeepStrictEqual(value.items[0], { id: 1 });
+    return value;
   });
-  expect(kept.flatMap(Object.getOwnPropertySymbols)).toEqual([]);
+  expect(isEqual).toBe(true);
+});
+
+it("a predicate is refused as a parser", () => {
+  const entries = new Entries(
+    "",
+    json((value) => value.port < 65536),
+    () => {},
+    nodeClock,
+  );
+  expect(() => entries.encode("k", { port: 99999 })).toThrow("must return the value, or throw");
+});
+
+const s = z.string();
+const v2 = z.object({ version: z.literal(2), hosts: z.array(s), note: s.optional(), t: ms.optional() });
+const v1 = z.object({ version: z.literal(1), host: s, t: ms.optional() });
+const migrated = z.union([v2, v1.transform(({ host, t }) => ({ version: 2, hosts: [host], t }))]);
+const old = '{"version":1,"host":"a","t":5,"x":0}';
+const preprocessed = z.preprocess((o) => (o.host ? { hosts: [o.host] } : o), z.object({ hosts: z.array(s) }));
+const variant = (type, port) => z.object({ type: z.literal(type), port });
+const target = z.union([variant("http", n.default(80)), variant("https", n.default(443)), variant("tcp", n)]);
+const roles = z.record(s.toLowerCase(), s);
+const doubled = (object) => object.transform((o) => ({ ...o, twice: 2 * o.n }));
+const byId = z.array(item).transform((all) => all.toSorted((p, q) => p.id - q.id));
+const unique = z.array(s).transform((all) => [...new Set(all)]);
+const noted = z.array(z.object({ id: n, note: s.nullish().transform((note) => note ?? undefined) }));
+const lists = z.object({ open: z.array(item), done: z.array(item) });
+const addHost = (c) => ({ ...c, hosts: [...c.hosts, "b"] });
+const addOne = (o) => ({ ...o, n: o.n + 1 });
+
+it.each([
+  ["an append to an old version", migrated, old, addHost, '{"version":2,"t":5,"x":0,"hosts":["a","b"]}'],
+  ["a clear of an old version", migrated, old, (c) => ({ ...c, hosts: [] }), '{"version":2,"t":5,"x":0,"hosts":[]}'],
+  [
+    "a new field of an old version",
+    migrated,
+    old,
+    (c) => ({ ...c, note: "hi" }),
+    '{"version":2,"t":5,"x":0,"hosts":["a"],"note":"hi"}',
+  ],
+  [
+    "an old version in an array",
+    z.array(migrated),
+    `[${old},${old}]`,
+    inPlace((all) => all[1].hosts.pop()),
+    `[${old},{"version":2,"t":5,"x":0,"hosts":[]}]`,
+  ],
+  ["a preprocessed value", preprocessed, '{"host":"a","x":0}', addHost, '{"x":0,"hosts":["a","b"]}'],
+  ["a removed key", roles, '{"Ada":"a","Bob":"b"}', inPlace((r) => delete r.ada), '{"Bob":"b"}'],
+  ["a key that is stored twice", roles, '{"Ada":"a","ada":"b"}', () => ({}), "{}"],
+  ["a removed, renamed field", job, '{"id":1,"locked_by":"w","x":0}', ({ id }) => ({ id }), '{"id":1,"x":0}'],
+  [
+    "another variant's default",
+    target,
+    '{"type":"http"}',
+    () => ({ type: "https", port: 80 }),
+    '{"type":"https","port":80}',
+  ],
+  [
+    "a default that becomes required",
+    target,
+    '{"type":"http"}',
+    (t) => ({ ...t, type: "tcp" }),
+    '{"type":"tcp","port":80}',
+  ],
+  ["a caught object", item.catch({ id: 0, n: 0 }), '{"n":7,"x":0}', addOne, '{"n":1,"x":0,"id":0}'],
+  ["a caught array", z.array(n).catch([]), '["x"]', () => [1], "[1]"],
+  ["a computed field", doubled(z.object({ n })), '{"n":1}', addOne, '{"n":2}'],
+  ["a computed field of a strict object", doubled(z.strictObject({ n })), '{"n":1}', addOne, '{"n":2}'],
+  ["the order of a record", z.record(s, n), '{"a":1,"b":2}', ({ a, b }) => ({ b, a }), '{"b":2,"a":1}'],
+  ["an order that the schema ignores", item, '{"id":1,"x":0,"n":1}', () => ({ n: 2, id: 1 }), '{"id":1,"x":0,"n":2}'],
+  ["a date as input", z.iso.date().transform((d) => new Date(d)), '"2027-01-01"', () => "2027-02-01", '"2027-02-01"'],
+  ["an append after a duplicate", unique, '["a","a"]', (all) => [...all, "b"], '["a","b"]'],
+  ["a filtered array", z.array(n).transform((all) => all.filter(Boolean)), "[0,1]", (all) => [...all, 2], "[0,1,2]"],
+  [
+    "a sorted array",
+    byId,
+    '[{"id":2,"n":1,"x":2},{"id":1,"n":1,"x":1}]',
+    inPlace((all) => all[0].n++),
+    '[{"id":1,"n":2,"x":1},{"id":2,"n":1,"x":2}]',
+  ],
+  [
+    "copies of frozen items",
+    z.array(item.readonly()),
+    '[{"id":1,"n":1,"x":1},{"id":2,"n":2,"x":2}]',
+    (all) => all.map(addOne),
+    '[{"id":1,"n":2,"x":1},{"id":2,"n":3,"x":2}]',
+  ],
+  [
+    "items with null",
+    noted,
+    '[{"id":2,"note":null},{"id":1}]',
+    (all) => all.reverse(),
+    '[{"id":1},{"id":2,"note":null}]',
+  ],
+  [
+    "a copy in another array",
+    lists,
+    '{"open":[{"id":1,"n":1,"x":1}],"done":[]}',
+    ({ open }) => ({ open: [], done: open.map(addOne) }),
+    '{"open":[],"done":[{"id":1,"n":2,"x":1}]}',
+  ],
+  [
+    "swapped copies",
+    z.record(s, item),
+    '{"a":{"id":1,"n":1,"x":1},"b":{"id":2,"n":1}}',
+    ({ a, b }) => ({ a: { ...b }, b: { ...a } }),
+    '{"a":{"id":2,"n":1},"b":{"id":1,"n":1,"x":1}}',
+  ],
+  [
+    "a fresh time",
+    undefined,
+    '{"ns":1767619635123456789}',
+    () => ({ ns: 1799156718302 * 1e6 }),
+    '{"ns":1799156718302000000}',
+  ],
+])("the whole value is read as it was meant: %s", async (_, schema, stored, change, expected) => {
+  expect(await updated(json(schema), stored, change)).toBe(expected);
+});
+
+it("a generated default is stored as the callback has seen it", async () => {
+  let count = 0;
+  const codec = json(z.array(z.object({ id: n.default(() => ++count) })));
+  expect(await updated(codec, "[{}]", (all) => [...all, {}])).toBe('[{"id":1},{}]');
 });

@@ -8,21 +8,43 @@ import { roundedIntegers, type Source, sourceOf } from "./json-source.js";
 import { describePath, type Path, toJson } from "./json-value.js";
 import { isSame, type Snapshot, snapshotOf } from "./snapshot.js";
 
-/** A part of the result that the new document must read as. */
-interface Expectation {
+/** An edit beyond the callback's changes, which a schema may need in order to read them. */
+export interface Extra {
+  /**
+   * `add` writes a field that the schema has supplied. `replace` writes a value as it was read, and `convert` does so where that changes
+   * its type. `drop` removes a field that the callback has not seen, and `clear` such items. `order` keeps the stored order of fields.
+   */
+  readonly kind: "add" | "replace" | "convert" | "drop" | "clear" | "order";
   readonly path: Path;
-  readonly result: Snapshot;
-  /** An `item` is unchanged, in an array that has changed. A `leaf` was written. */
-  readonly kind: "item" | "leaf";
-  readonly origin: Origin | undefined;
 }
+
+export interface Draft {
+  readonly document: string;
+  /** The extras that were possible, whether or not they were chosen. */
+  readonly offered: readonly Extra[];
+  /** The origin of each part of the result that has one, by `idOf` its path. */
+  readonly origins: ReadonlyMap<string, Origin>;
+  /** The parts that the callback has changed. */
+  readonly changed: readonly Path[];
+}
+
+export function idOf(path: Path): string {
+  return JSON.stringify(path);
+}
+
+/** Digits of a clock in milliseconds. A number that was computed from a rounded one has more. */
+const roundDigitsMax = 13;
 
 export class JsonEdit {
   readonly #document: string;
   readonly #source: Source;
   readonly #rounded: ReadonlyMap<number, string | null>;
   readonly #origins: Origins;
-  readonly #expected: Expectation[] = [];
+  #isChosen: (extra: Extra) => boolean = () => false;
+  #offered: Extra[] = [];
+  #changed: Path[] = [];
+  #placed: Map<string, Origin> = new Map();
+  #parts: [Snapshot, Origin | undefined][] = [];
 
   /** `value` is what `document` was read as. The callback must not have had it yet. */
   constructor(document: string, value: unknown) {
@@ -32,114 +54,135 @@ export class JsonEdit {
     this.#origins = new Origins(snapshotOf(value), this.#source, this.#rounded);
   }
 
-  /** Returns the new document. Throws TypeError if the change cannot be made without a loss. */
-  apply(value: unknown): string {
-    const result = snapshotOf(value);
-    const { root } = this.#origins;
+  /** Throws TypeError if the change cannot be made without a loss. */
+  draft(result: Snapshot, isChosen: (extra: Extra) => boolean = () => false): Draft {
+    [this.#isChosen, this.#offered, this.#changed, this.#placed, this.#parts] = [isChosen, [], [], new Map(), []];
+    const text = this.#write(result, this.#origins.root, []);
+    if (this.#origins.findMoved(this.#parts)) return this.draft(result, isChosen);
     const start = this.#document.indexOf(this.#source.text);
-    const text = this.#write(result, root, []);
-    for (const marked of [result, root.seen]) this.#origins.unmark(marked);
-    return this.#document.slice(0, start) + text + this.#document.slice(start + this.#source.text.length);
+    const document = this.#document.slice(0, start) + text + this.#document.slice(start + this.#source.text.length);
+    return { document, offered: this.#offered, origins: this.#placed, changed: this.#changed };
   }
 
-  /** Throws TypeError unless the new document, which reads as `value`, means what the callback has returned. */
-  async verify(document: string, value: unknown, read: (document: string) => unknown): Promise<void> {
-    const after = snapshotOf(value);
-    const normalized: { readonly path: Path; readonly found: Snapshot }[] = [];
-    for (const { path, result, kind, origin } of this.#expected) {
-      const found = partAt(after, path);
-      if (isSame(found, result)) continue;
-      const isComputed = origin !== undefined && origin.source === undefined && isSame(found, origin.seen);
-      if (kind === "item" || isComputed) throw transformedError(path);
-      // A leaf of another type than it is read as is the schema's input, such as a port as text.
-      if (found?.kind === "leaf" && typeof found.form === typeof result.form) normalized.push({ path, found });
-    }
-    const [first] = normalized;
-    if (first === undefined) return;
-    // A transformation such as `trim` does no harm, because its output reads as itself.
-    const probe = { root: JSON.parse(document) as unknown };
-    for (const { path, found } of normalized) setAt(probe, ["root", ...path], found.form);
-    let again: Snapshot;
-    try {
-      again = snapshotOf(await read(JSON.stringify(probe.root)));
-    } catch {
-      throw transformedError(first.path);
-    }
-    const unstable = normalized.find(({ path, found }) => !isSame(partAt(again, path), found));
-    if (unstable !== undefined) throw transformedError(unstable.path);
+  #offer(kind: Extra["kind"], path: Path): boolean {
+    this.#offered.push({ kind, path });
+    return this.#isChosen({ kind, path });
   }
 
   #write(result: Snapshot, origin: Origin | undefined, path: Path): string {
     const { kind } = result;
-    if (kind === "leaf" || kind === "collection") {
-      if (origin?.source !== undefined && isSame(origin.seen, result)) return origin.source.text;
-      this.#expected.push({ path, result, kind: "leaf", origin });
-      return this.#leaf(result, origin, path);
+    const source = origin?.source;
+    if (origin !== undefined) this.#placed.set(idOf(path), origin);
+    if (kind === "object") this.#parts.push([result, origin]);
+    const isContainer = kind === "object" || kind === "array";
+    if (isContainer && origin?.seen.kind === kind && source?.text[0] === (kind === "array" ? "[" : "{")) {
+      return this.#container(result, origin, path);
     }
-    const isAlike = origin?.seen.kind === kind && origin.source?.text[0] === (kind === "array" ? "[" : "{");
-    if (!isAlike && origin?.source !== undefined && isSame(origin.seen, result)) return origin.source.text;
-    if (isAlike && this.#isUntouched(result, origin)) return origin.source?.text ?? "";
-    const stored = isAlike ? origin : undefined;
-    const members = kind === "array" ? this.#items(result, stored, path) : this.#fields(result, stored, path);
-    const inner = `${members.join(",")}${stored?.source?.tail ?? ""}`;
-    return kind === "array" ? `[${inner}]` : `{${inner}}`;
+    const isUnchanged = isSame(origin?.seen, result);
+    if (isUnchanged && source !== undefined && !this.#replaces(source, result, path)) return source.text;
+    if (isContainer) return this.#container(result, origin && { ...origin, source: undefined }, path);
+    if (!isUnchanged) this.#changed.push(path);
+    return this.#leaf(result, origin, path);
   }
 
-  /** Equal parts are not enough, because two items that look equal may have changed places. */
-  #isUntouched(result: Snapshot, origin: Origin): boolean {
-    if (!origin.isOpaque || result.kind === "leaf") return isSame(origin.seen, result);
-    if (result.kind !== origin.seen.kind || result.members.size !== origin.members.size) return false;
-    return [...result.members].every(([key, member]) => {
-      const old = origin.members.get(key);
-      return old !== undefined && (this.#origins.of(member, old) ?? old) === old && this.#isUntouched(member, old);
-    });
+  /** Whether an unchanged part is written as it was read. One that may have lost digits or members on the way is not. */
+  #replaces({ text, members }: Source, result: Snapshot, path: Path): boolean {
+    if (members.size > 0 || /\d{16}|\.\d{4,}[Z+-]/.test(text)) return false;
+    const stored: unknown = JSON.parse(text);
+    if (stored === result.form || !canWrite(result)) return false;
+    return this.#offer(typeof stored === typeof result.value ? "replace" : "convert", path);
+  }
+
+  #container(result: Snapshot, origin: Origin | undefined, path: Path): string {
+    const source = origin?.source;
+    const isArray = result.kind === "array";
+    const members = isArray ? this.#items(result, origin, path) : this.#fields(result, origin, path);
+    const inner = `${members.join(",")}${source?.tail ?? ""}`;
+    const stored = [...(source?.members.values() ?? [])].map(({ head, value }) => head + value.text);
+    if (source !== undefined && members.join() === stored.join()) return source.text;
+    return isArray ? `[${inner}]` : `{${inner}}`;
   }
 
   #leaf({ value, form }: Snapshot, origin: Origin | undefined, path: Path): string {
-    if (typeof form !== "number" || Math.abs(form) <= Number.MAX_SAFE_INTEGER) return toJson(value, path);
-    const exact = this.#rounded.get(form);
+    const isLarge = typeof form === "number" && Math.abs(form) > Number.MAX_SAFE_INTEGER;
+    const exact = isLarge ? this.#rounded.get(form) : undefined;
     if (typeof exact === "string") return exact;
-    if (exact === undefined && !this.#rounded.has(Number(origin?.source?.text))) return toJson(value, path);
+    const replacesRounded = this.#rounded.has(Number(origin?.source?.text));
+    const isComputed = isLarge && replacesRounded && Number(form.toPrecision(roundDigitsMax)) !== form;
+    if (exact !== null && !isComputed && !this.#quotesRounded(form)) return toJson(value, path);
     throw new TypeError(`${describePath(path)} comes from an integer that is too large for a JavaScript number`);
+  }
+
+  /** Whether it is a text with the rounded digits of a stored integer. */
+  #quotesRounded(form: unknown): boolean {
+    return (typeof form === "string" ? (form.match(/\d{16,}/g) ?? []) : []).some(
+      (digits) => (this.#rounded.has(Number(digits)) || this.#rounded.has(-digits)) && !this.#document.includes(digits),
+    );
   }
 
   #fields(result: Snapshot, object: Origin | undefined, path: Path): string[] {
     const stored = object?.source?.members ?? new Map<string, never>();
-    const keys = new Set([...stored.keys(), ...result.members.keys()]);
-    return [...keys].flatMap((key) => {
+    return this.#keys(result, object, path).flatMap((key) => {
       const [member, field, old] = [stored.get(key), result.members.get(key), object?.members.get(key)];
-      // The callback has deleted the field, unless it has never seen it.
-      if (field === undefined) return member === undefined || old !== undefined ? [] : member.head + member.value.text;
-      const origin = this.#origins.of(field, old) ?? old;
-      if (member === undefined && old !== undefined && origin === old && isSame(old.seen, field)) return [];
-      return (member?.head ?? `${JSON.stringify(key)}:`) + this.#write(field, origin, [...path, key]);
+      const at = [...path, key];
+      if (field === undefined) {
+        // The callback has deleted the field, unless it has never seen it.
+        if (old !== undefined) this.#changed.push(at);
+        if (member === undefined || old !== undefined) return [];
+        return !/\d{16}/.test(member.value.text) && this.#offer("drop", at) ? [] : member.head + member.value.text;
+      }
+      const origin = this.#origins.of(field) ?? old;
+      const isSupplied = object?.source !== undefined && member === undefined && origin === old;
+      if (isSupplied && old !== undefined && isSame(old.seen, field) && !(canWrite(field) && this.#offer("add", at))) {
+        this.#placed.set(idOf(at), old);
+        return [];
+      }
+      return (member?.head ?? `${JSON.stringify(key)}:`) + this.#write(field, origin, at);
     });
+  }
+
+  /** The fields are in their stored order with new ones last, unless the callback has given them another. */
+  #keys(result: Snapshot, object: Origin | undefined, path: Path): (string | number)[] {
+    const [given, seen] = [[...result.members.keys()], [...(object?.members.keys() ?? [])]];
+    const stored = [...(object?.source?.members.keys() ?? [])];
+    const isInOrder = (keys: typeof given): boolean =>
+      [...new Set([...keys, ...given])].filter((key) => result.members.has(key)).every((key, at) => key === given[at]);
+    const isKept = isInOrder(stored) || isInOrder(seen) || this.#offer("order", path);
+    return [...new Set(isKept ? [...stored, ...given, ...seen] : [...given, ...stored, ...seen])];
   }
 
   #items(result: Snapshot, array: Origin | undefined, path: Path): string[] {
     const items = [...result.members.values()];
     const origins = array ? this.#origins.ofItems(array, items, path) : items.map((item) => this.#origins.of(item));
-    const stored = array?.source?.members;
-    return items.map((item, index) => {
-      const [origin, at] = [origins[index], [...path, index]];
-      // A schema that sorts the array would have the wrong stored item changed.
-      if (isSame(origin?.seen, item)) this.#expected.push({ path: at, result: item, kind: "item", origin });
-      return (stored?.get(Math.min(index, stored.size - 1))?.head ?? "") + this.#write(item, origin, at);
-    });
+    const old = [...(array?.members.values() ?? [])];
+    const stored = [...(array?.source?.members.values() ?? [])];
+    const isUnmoved = origins.length === old.length && origins.every((origin, index) => origin === old[index]);
+    if (!isUnmoved) this.#changed.push(path);
+    const read = new Set(old.map(({ source }) => source?.text));
+    const unread = [...stored.entries()].filter(([, { value }]) => !read.has(value.text));
+    // The path of an item is then not its stored position, so nothing can be tried out on it.
+    const [offered, isChosen] = [this.#offered, this.#isChosen];
+    if (unread.length > 0) [this.#offered, this.#isChosen] = [[], () => false];
+    const texts = items.map((item, index) => this.#write(item, origins[index], [...path, index]));
+    [this.#offered, this.#isChosen] = [offered, isChosen];
+    const isUntouched = (text: string, index: number): boolean =>
+      old[index]?.source === undefined ? isSame(old[index]?.seen, items[index]) : old[index].source.text === text;
+    if (array?.source !== undefined && isUnmoved && texts.every(isUntouched)) {
+      return stored.map(({ head, value }) => head + value.text);
+    }
+    const isReplaced = items.length > 0 && old.every(({ source }) => source === undefined);
+    if (unread.length > 0 && !(isReplaced && this.#offer("clear", path))) {
+      for (const [index, { value }] of unread) texts.splice(index, 0, value.text);
+    }
+    return texts.map((text, index) => (stored[Math.min(index, stored.length - 1)]?.head ?? "") + text);
   }
 }
 
-function partAt(whole: Snapshot, path: Path): Snapshot | undefined {
-  return path.reduce<Snapshot | undefined>((part, key) => part?.members.get(key), whole);
-}
-
-function setAt(whole: object, path: Path, value: unknown): void {
-  const parent = path.slice(0, -1).reduce<object>((part, key) => Reflect.get(part, key), whole);
-  Reflect.set(parent, path.at(-1) ?? "", value);
-}
-
-function transformedError(path: Path): TypeError {
-  return new TypeError(
-    `${describePath(path)} would not be read as the callback has returned it, because the schema transforms it; use put with "ifRevision"`,
-  );
+function canWrite({ value }: Snapshot): boolean {
+  try {
+    toJson(value);
+    return true;
+  } catch {
+    return false;
+  }
 }

@@ -1,8 +1,9 @@
 /**
  * Finds out which stored part each part of a callback's result stands for, so that what the callback could not see stays with it.
- * It never guesses: an item is known by its identity, by a symbol that a spread copies, or by being equal.
+ * An item is known by its identity, by being equal, or by its id. The callback's values are never marked.
  */
 
+import { idFieldOf, originalsOf, storedItems } from "./json-items.js";
 import type { Source } from "./json-source.js";
 import { describePath, type Path } from "./json-value.js";
 import { digestOf, isSame, type Snapshot } from "./snapshot.js";
@@ -19,37 +20,49 @@ export interface Origin {
   readonly isOpaque: boolean;
 }
 
+const advice = "change items in place, or use a schema that hides nothing";
+
 export class Origins {
   readonly root: Origin;
   readonly #rounded: ReadonlyMap<number, string | null>;
-  /** By the object that the callback was given, and by its symbol. */
+  /** By the object that the callback was given, or a copy that it has moved. */
   readonly #known: Map<unknown, Origin> = new Map();
 
-  /** Gives each opaque object below the root a symbol of its own. */
   constructor(seen: Snapshot, source: Source, rounded: ReadonlyMap<number, string | null>) {
     this.#rounded = rounded;
     this.root = this.#pair(seen, source);
-    for (const [value, origin] of [...this.#known]) {
-      if (!origin.isOpaque || origin.seen.kind !== "object" || origin === this.root) continue;
-      const mark = Symbol("stored fields");
-      if (Reflect.set(value as object, mark, true)) this.#known.set(mark, origin);
-    }
   }
 
-  /** The part that `result` is, or is a copy of. Of several that were spread into it, `expected` is preferred. */
-  of({ value, kind }: Snapshot, expected?: Origin): Origin | undefined {
-    if (kind === "leaf") return undefined;
-    const found = [value, ...Object.getOwnPropertySymbols(value)].flatMap((key) => this.#known.get(key) ?? []);
-    return expected !== undefined && found.includes(expected) ? expected : found[0];
+  /** The part that `result` is. */
+  of({ value, kind }: Snapshot): Origin | undefined {
+    return kind === "leaf" ? undefined : this.#known.get(value);
   }
 
-  /** Takes the symbols off a value that the program may have kept. */
-  unmark({ value, kind, members }: Snapshot): void {
-    if (kind === "leaf") return;
-    for (const mark of Object.getOwnPropertySymbols(value)) {
-      if (this.#known.has(mark)) Reflect.deleteProperty(value as object, mark);
+  /**
+   * Looks among the result's objects for a copy of one that has left its place, where hidden fields are at stake. It has the same id and fields, or is equal.
+   * Returns true if `of` now knows more objects.
+   */
+  findMoved(parts: readonly (readonly [Snapshot, Origin | undefined])[]): boolean {
+    if (!this.root.isOpaque) return false;
+    const stays = ([part, origin]: (typeof parts)[number]): boolean =>
+      origin !== undefined && (this.of(part) === origin || !idFieldOf(part) || nameOf(part) === nameOf(origin.seen));
+    const present = new Set(parts.filter(stays).map(([, origin]) => origin));
+    const gone = new Map<string, Origin | null>();
+    for (const origin of new Set(this.#known.values())) {
+      if (origin.seen.kind !== "object" || present.has(origin) || origin === this.root) continue;
+      const other = gone.get(nameOf(origin.seen));
+      const isInDoubt = other === null || (other !== undefined && (other.isOpaque || origin.isOpaque));
+      gone.set(nameOf(origin.seen), isInDoubt ? null : origin);
     }
-    for (const member of members.values()) this.unmark(member);
+    const count = this.#known.size;
+    for (const [part, assumed] of gone.size === 0 ? [] : parts.filter((each) => !stays(each))) {
+      const origin = gone.get(nameOf(part));
+      if (origin === null)
+        throw new TypeError("an object may be a copy of several stored ones; move it without a copy");
+      if (origin === undefined || this.#known.has(part.value) || !(origin.isOpaque || assumed?.isOpaque)) continue;
+      if ([...origin.members.keys()].every((key) => part.members.has(key))) this.#known.set(part.value, origin);
+    }
+    return this.#known.size > count;
   }
 
   /** The origin of each item of a changed array, or undefined for a new item. Throws where stored data could go astray. */
@@ -58,11 +71,19 @@ export class Origins {
       throw new TypeError(`${describePath(path)} ${why}`);
     };
     const old = [...array.members.values()];
-    if (old.length !== array.source?.members.size) refuse("has other items than are stored, because of the schema");
+    const isUnchanged = (item: Snapshot, index: number): boolean =>
+      (this.of(item) ?? old[index]) === old[index] && isSame(item, old[index]?.seen);
+    if (items.length === old.length && items.every(isUnchanged)) return old;
     const matched = items.map((item) => this.of(item));
+    const areCopies = matched.every((origin) => origin === undefined);
     const left = new Set(old);
     for (const origin of matched) if (origin !== undefined) left.delete(origin);
     if (!matchEqual(items, matched, left)) refuse("has stored items that differ, but cannot be told apart once read");
+    const isCertain = matchCopies(items, matched, left, old);
+    // Copies whose numbers have all grown by one look like a list that has lost its first item and gained another.
+    const isShifted = matched.some((origin, index) => origin?.hidesFields && origin !== old[index]);
+    const mayBeRenumbered = areCopies && isShifted && left.size > 0 && items.length === old.length;
+    if (!isCertain || mayBeRenumbered) refuse(`has items that may have been renamed; ${advice}`);
     const positions = new Map(old.map((origin, index) => [origin, index]));
     const kept = [...new Set(matched)].filter((origin) => origin !== undefined && positions.has(origin)) as Origin[];
     const inOrder = old.filter((origin) => !left.has(origin));
@@ -79,9 +100,7 @@ export class Origins {
       const gone: Origin[] = [];
       for (let at = next; left.has(old[at] as Origin); at++) gone.push(old[at] as Origin);
       if (gone.some(({ isOpaque }) => isOpaque)) {
-        refuse(
-          "has a new item in place of one that was not read in full; change that in place, or copy it with {...item}",
-        );
+        refuse(`has a new item in place of one that was not read in full; ${advice}`);
       }
       if (gone.length > 0) next++;
       return gone[0];
@@ -91,14 +110,18 @@ export class Origins {
   #pair(seen: Snapshot, stored: Source | undefined): Origin {
     const opening = { object: "{", array: "[", collection: undefined, leaf: undefined }[seen.kind];
     const isAlike = opening !== undefined && stored?.text[0] === opening;
+    const sources = isAlike && seen.kind === "array" ? [...stored.members.values()].map(({ value }) => value) : [];
+    const items = storedItems(seen.kind === "array" ? [...seen.members.values()] : [], sources);
     const members = new Map(
       [...seen.members].map(([key, member]) => [
         key,
-        this.#pair(member, isAlike ? stored.members.get(key)?.value : undefined),
+        this.#pair(member, typeof key === "number" ? items[key] : isAlike ? stored.members.get(key)?.value : undefined),
       ]),
     );
+    const isHidden = (key: string | number): boolean =>
+      !members.has(key) && !(seen.unset.includes(String(key)) && stored?.members.get(key)?.value.text === "null");
     const hidesFields =
-      (isAlike && [...stored.members.keys()].some((key) => !members.has(key))) ||
+      (isAlike && [...stored.members.keys()].some(isHidden)) ||
       [...members.values()].some((member) => member.hidesFields);
     const isOpaque =
       hidesFields ||
@@ -108,6 +131,33 @@ export class Origins {
     if (seen.kind !== "leaf") this.#known.set(seen.value, origin);
     return origin;
   }
+}
+
+function nameOf(object: Snapshot): string {
+  const field = idFieldOf(object);
+  return field === undefined ? digestOf(object) : `${field}:${digestOf(object.members.get(field) as Snapshot)}`;
+}
+
+/** Matches the remaining items with those among `left` that they are changed copies of. Returns false if that is in doubt. */
+function matchCopies(
+  items: readonly Snapshot[],
+  matched: (Origin | undefined)[],
+  left: Set<Origin>,
+  old: readonly Origin[],
+): boolean {
+  if (![...left].some(({ isOpaque }) => isOpaque)) return true;
+  const gone = new Map([...left].map((origin) => [origin.seen, origin]));
+  const changed = [...items.entries()].filter(([index]) => matched[index] === undefined);
+  const originals = originalsOf(
+    changed.map(([, item]) => item),
+    [...gone.keys()],
+    old.map(({ seen }) => seen),
+  );
+  for (const [at, [index]] of changed.entries()) {
+    const origin = gone.get(originals?.[at] as Snapshot);
+    if (origin !== undefined && left.delete(origin)) matched[index] = origin;
+  }
+  return originals !== undefined;
 }
 
 /**

@@ -8,6 +8,13 @@ class Money {
   }
 }
 
+class Secret {
+  #text = "a";
+  reveal() {
+    return this.#text;
+  }
+}
+
 const loop = { a: {} };
 loop.a.b = loop;
 
@@ -28,6 +35,8 @@ it.each([
   [{ b: new Uint8Array(1) }, '"b" is a Uint8Array'],
   [{ a: { toJSON: () => Number.NaN } }, '"a" is NaN'],
   [{ m: new Money() }, '"m" is an instance of Money without public fields'],
+  [new Secret(), "an instance of Secret without public fields"],
+  [Object.assign(new Map(), { a: 1 }), "is a Map"],
   [loop, '"a.b" is a circular reference'],
 ])("refuses what JSON would change, case %#", (value, message) => {
   expect(() => toJson(value)).toThrow(message);
@@ -39,4 +48,13 @@ it("writes dates, absent fields, instances, shared parts and what has toJSON", (
   })();
   const value = { at: new Date(0), none: undefined, a: shared, b: shared, url: new URL("a://b"), nothing: null };
   expect(toJson(value)).toBe(JSON.stringify(value));
+});
+
+it("writes instances without state or with a tag, modules, and fields that toJSON leaves out", async () => {
+  class Filters {
+    describe() {}
+  }
+  const tagged = { x: 1, [Symbol.toStringTag]: "Point" };
+  const module = Object.assign(Object.create(null), { port: 80, [Symbol.toStringTag]: "Module" });
+  expect(toJson([new Filters(), tagged, module, { secret: { toJSON() {} } }])).toBe('[{},{"x":1},{"port":80},{}]');
 });

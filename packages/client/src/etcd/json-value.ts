@@ -21,17 +21,27 @@ export function jsonForm(value: unknown): unknown {
   return typeof convert === "function" ? convert.call(value, "") : value;
 }
 
-/** The kind of a built-in object of any realm, such as `Map`. It is `Object` for instances of other classes. */
+/** The kind of a built-in object of any realm, such as `Map`. It is `Object` for instances of other classes, and for modules. */
 export function tagOf(value: unknown): string {
-  return Object.prototype.toString.call(value).slice("[object ".length, -1);
+  const tag = Object.prototype.toString.call(value).slice("[object ".length, -1);
+  if (typeof value !== "object" || value === null || !(Symbol.toStringTag in value)) return tag;
+  const isBuiltIn = Symbol.iterator in value || "then" in value || "stack" in value;
+  return !isBuiltIn && Object.keys(value).length > 0 ? "Object" : tag;
 }
 
-/** Whether it is an instance of a class with methods or getters, and shows no fields. */
+/** Whether it shows no fields, and its class has getters or private fields. */
 export function hasOnlyPrivateState(value: unknown): boolean {
-  if (tagOf(value) !== "Object") return false;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype === null || Object.getPrototypeOf(prototype) === null) return false;
-  return Object.keys(value as object).length === 0 && Object.getOwnPropertyNames(prototype).length > 1;
+  if (tagOf(value) !== "Object" || Object.keys(value as object).length > 0) return false;
+  for (
+    let type = Object.getPrototypeOf(value);
+    type && Object.getPrototypeOf(type);
+    type = Object.getPrototypeOf(type)
+  ) {
+    const hasGetter = Object.values(Object.getOwnPropertyDescriptors(type)).some(({ get }) => get !== undefined);
+    // Only its source shows the private fields of a class, also after a compiler has replaced them.
+    if (hasGetter || /this\.#|classPrivateField|__private/.test(String(type.constructor))) return true;
+  }
+  return false;
 }
 
 export function describePath(path: Path): string {
@@ -49,7 +59,7 @@ function refuseLosses(given: unknown, path: (string | number)[], parents: Set<un
   parents.add(value);
   for (const [key, item] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
     // An optional field may be undefined, but an item of an array would become null.
-    if (item === undefined && typeof key === "string") continue;
+    if (typeof key === "string" && jsonForm(item) === undefined) continue;
     path.push(key);
     refuseLosses(item, path, parents);
     path.pop();

@@ -11,7 +11,7 @@ import type { Loop } from "../leavable.js";
 import { type CheckedOp, type Compare, compare, type ExpiringOp, type Op, op } from "../ops.js";
 import { check, checkOptions, is } from "../options.js";
 import { afterChecks, beforeWrite, loopCall, wholeCall } from "../whole-call.js";
-import { refuseAnnounced } from "./announcement.js";
+import { announcedLeases, refuseAnnounced } from "./announcement.js";
 import type { Codec, InvalidValueError } from "./codec.js";
 import { type Change, type Encoded, Entries, type Entry, entryOf, type ListedKey } from "./entries.js";
 import { checkExpiry, type ExpiryOptions, expiringTxn } from "./expiry.js";
@@ -176,6 +176,7 @@ export class Keyspace<T, Input = T> {
   ): Promise<Entry<T> | undefined> {
     const checked = checkExpiry("put", options, rulesOf.put);
     const name = check("the key", key, is.name);
+    refuseAnnounced(this.#client, this.#entries.fullKey(name), checked.lease ?? 0n);
     return this.#write(name, this.#entries.encode(name, value), checked);
   }
 
@@ -220,6 +221,10 @@ export class Keyspace<T, Input = T> {
           if (value === undefined) return undefined;
           if (queue.mustGiveWay) continue;
           const lease = ttl === undefined ? (given ?? kv?.lease) : undefined;
+          // A key that another client has taken over is no longer the announcement's.
+          if (kv === undefined || announcedLeases(this.#client, name).includes(kv.lease)) {
+            refuseAnnounced(this.#client, name, lease ?? 0n);
+          }
           const put = { ...call, fence, ifRevision: kv?.modRevision ?? 0, lease, ttl };
           const written = await this.#write(short, this.#entries.encode(short, value, edit), put);
           outcome = written === undefined ? "conflict" : "written";
@@ -360,7 +365,6 @@ export class Keyspace<T, Input = T> {
     { ttl, ...options }: Pick<ExpiryOptions, "lease" | "ttl">,
   ): ExpiringOp & CheckedOp {
     const name = this.#entries.fullKey(key);
-    if (!ttl && !options.lease) refuseAnnounced(this.#client, name);
     return { ...op.put(name, bytes, options), ...(ttl && { ttl }), ...(checking && { checking }) };
   }
 
@@ -371,7 +375,6 @@ export class Keyspace<T, Input = T> {
     const { bytes, value } = encoded;
     if (ifRevision === undefined && ttl === undefined) {
       const name = this.#entries.fullKey(key);
-      if (lease === 0n) refuseAnnounced(this.#client, name);
       const { header } = await this.#client.kv.put(name, bytes, { ...call, lease });
       return entryOf({ key, value, revision: header.revision, lease });
     }
@@ -379,7 +382,7 @@ export class Keyspace<T, Input = T> {
       compare: ifRevision === undefined ? [] : [this.compare.revision(key, ifRevision)],
       success: [this.#putOp(key, { bytes, value, checking: undefined }, { lease, ttl })],
     };
-    const { response, leases } = await expiringTxn(this.#client, txn, call);
+    const { response, leases } = await expiringTxn(this.#client, txn, call, { mayDetach: true });
     if (!response.succeeded) return undefined;
     return entryOf({ key, value, revision: response.header.revision, lease: leases.get(ttl ?? 0) ?? lease });
   }

@@ -4,26 +4,27 @@ import { isUtf8 } from "node:buffer";
 import { toBytes, toText } from "../keys.js";
 import { type Codec, isJson, isPlain, withoutMark } from "./codec.js";
 import { JsonEdit } from "./json-edit.js";
+import { JsonMerge } from "./json-merge.js";
+import { snapshotOf } from "./snapshot.js";
 
-/** How one value is written. Both functions throw for a value that is refused. */
-export interface Encoding {
-  encode(value: unknown): Uint8Array;
-  /** Gets the bytes, and what they are read as. */
-  verify?(bytes: Uint8Array, read: unknown): Promise<void>;
-}
+/** Turns one value into bytes, or throws. A promise also has what they are read as. */
+export type Encoding = (value: unknown) => Uint8Array | Promise<{ readonly bytes: Uint8Array; readonly read: unknown }>;
 
 /** The encoding of a value that replaces `stored`, which was read as `value`. Call it before the callback can change that. */
 export function editOf(codec: Codec<unknown, unknown>, stored: Uint8Array, value: unknown): Encoding {
-  const whole: Encoding = { encode: (next) => codec.encode(next) };
+  const whole: Encoding = (next) => codec.encode(next);
   if (!isJson(codec) && (typeof value !== "string" || !isPlain(codec))) return whole;
-  if (!isUtf8(stored)) return { encode: (next) => withoutReplacements(codec.encode(next)) };
+  if (!isUtf8(stored)) return (next) => withoutReplacements(codec.encode(next));
   if (!isJson(codec)) return whole;
   const document = toText(stored);
   if (isPlain(codec) ? JSON.stringify(value) === document : !isValidJson(document)) return whole;
   const edit = new JsonEdit(document, value);
-  return {
-    encode: (next) => toBytes(edit.apply(next)),
-    verify: (bytes, read) => edit.verify(withoutMark(toText(bytes)), read, (probe) => codec.decode(toBytes(probe))),
+  return (next) => {
+    const result = snapshotOf(next);
+    const draft = edit.draft(result);
+    if (isPlain(codec)) return toBytes(draft.document);
+    const merge = new JsonMerge(edit, result, (candidate) => codec.decode(toBytes(candidate)));
+    return merge.find(draft).then((merged) => ({ bytes: toBytes(merged.document), read: merged.value }));
   };
 }
 
