@@ -27,9 +27,12 @@ export function differences(
   const one = (kind: Difference["kind"]): Difference[] => [{ kind, path }];
   const isUnchanged = isSame(origin?.seen, result);
   const isAlike = found?.kind === result.kind && (result.kind === "object" || result.kind === "array");
-  if (isUnchanged && typeof path.at(-1) === "string" && !(isAlike && result.kind === "object" && origin?.source)) {
+  const hasFields =
+    result.kind === "object" ||
+    (result.members.size === found?.members.size &&
+      [...result.members.values()].every(({ kind }) => kind === "object"));
+  if (isUnchanged && typeof path.at(-1) === "string" && !(isAlike && hasFields && origin?.source))
     return one("unchanged");
-  }
   if (found === undefined || found.value === null) {
     const parent = draft.origins.get(idOf(path.slice(0, -1)));
     const isKnown = found !== undefined || origin !== undefined || parent?.seen.unset.includes(String(path.at(-1)));
@@ -43,7 +46,7 @@ export function differences(
       const removed = [...found.members.keys()].filter((key) => !result.members.has(key) && origin?.members.has(key));
       return [...inner, ...removed.map((key): Difference => ({ kind: "removed", path: [...path, key] }))];
     }
-    if (hasSameItems(result, found)) return one("normalized");
+    if (isRearranged(result, found)) return one("normalized");
     return result.members.size === found.members.size ? inner : one("wrong");
   }
   if (isUnchanged) return one("wrong");
@@ -68,9 +71,11 @@ export function agrees(
   return kind === "removed" && expected !== undefined && hasEffect;
 }
 
-function hasSameItems(result: Snapshot, found: Snapshot): boolean {
-  const [given, read] = [result, found].map(({ members }) => [...new Set([...members.values()].map(digestOf))].sort());
-  return found.members.size <= result.members.size && JSON.stringify(given) === JSON.stringify(read);
+/** Whether the items were only sorted, or duplicates removed. */
+function isRearranged(result: Snapshot, found: Snapshot): boolean {
+  const [given, read] = [[...result.members.values()].map(digestOf), [...found.members.values()].map(digestOf)];
+  const setOf = (digests: string[]): string => JSON.stringify([...new Set(digests)].sort());
+  return read.length <= given.length && given.some((digest, at) => digest !== read[at]) && setOf(given) === setOf(read);
 }
 
 function lettersOf({ form }: Snapshot): string {

@@ -289,3 +289,19 @@ it("a generated default is stored as the callback has seen it", async () => {
   const codec = json(z.array(z.object({ id: n.default(() => ++count) })));
   expect(await updated(codec, "[{}]", (all) => [...all, {}])).toBe('[{"id":1},{}]');
 });
+
+it("new items may be input beside items that are read as another type", async () => {
+  const codec = json(z.array(z.object({ tags: z.array(s).transform((all) => new Set(all)) })));
+  const stored = await updated(codec, '[{"tags":["a"]}]', (all) => [...all, { tags: ["b"] }]);
+  expect(stored).toBe('[{"tags":["a"]},{"tags":["b"]}]');
+});
+
+it("items that were left alone keep their defaults in another variant", async () => {
+  const form = (version) =>
+    z.object({ version: z.literal(version), all: z.array(z.object({ n: n.default(version) })) });
+  const stored = await updated(json(z.union([form(1), form(2)])), '{"version":1,"all":[{}]}', (o) => ({
+    ...o,
+    version: 2,
+  }));
+  expect(stored).toBe('{"version":2,"all":[{"n":1}]}');
+});

@@ -159,7 +159,7 @@ export class JsonMerge {
     const added = new Set(extras.map(({ path }) => idOf(path)));
     const paths = all.filter((path) => !added.has(idOf(path)) && !this.#computed.has(idOf(path)));
     if (paths.length === 0) return;
-    const writes = paths.flatMap((path) => (["add", "replace"] as const).map((kind) => ({ kind, path })));
+    const writes = paths.flatMap((path) => (["add", "replace", "convert"] as const).map((kind) => ({ kind, path })));
     const written = await this.#read(this.#draft([...extras, ...writes]).document);
     if (written === undefined && paths.length > 1) {
       // The same field of all items is tried at once.
