@@ -58,6 +58,14 @@ describe(`a counter with ${subject.name}`, () => {
     expect([await counter.get(), await counter.increment()]).toEqual([0, 1]);
   });
 
+  it.each([0, 1])("takes the lease of an increment, after %i others", async (before) => {
+    const [counter, lease] = [etcd.counter("leased"), await etcd.lease({ ttl: 600 })];
+    if (before > 0) await counter.increment();
+    expect([await counter.increment(lease), await counter.increment()]).toEqual([before + 1, before + 2]);
+    await lease.release();
+    expect(await counter.get()).toBe(0);
+  });
+
   it.each([{}, { ttl: 600 }])("leaves a key with a value alone: %j", async (options) => {
     const entry = await etcd.keyspace("").put("data", "41");
     for (const method of ["increment", "get", "reset"]) {

@@ -36,7 +36,8 @@ describe(`a queue with ${subject.name}`, () => {
     const name = `q${count++}`;
     const queue = etcd.queue(name, codec);
     const revokeClaims = async () => {
-      for await (const { lease } of etcd.keyspace(`${name}/running/`).list()) await etcd.client.lease.revoke(lease);
+      for await (const { lease } of etcd.keyspace(`${name}/.queue/running/`).list())
+        await etcd.client.lease.revoke(lease);
     };
     const fill = async (length) => {
       for (let at = 0; at < length; at += 100) {
@@ -105,6 +106,78 @@ describe(`a queue with ${subject.name}`, () => {
     await opened;
     await worker.close({ timeoutMs: 1 });
     await expect.poll(() => queue.counts()).toEqual({ ...none, ready: 1 });
+  });
+
+  it("a job that is given back keeps its place, and is not given up for that", async () => {
+    const { name, queue, fill, drained } = setUp();
+    await fill(2);
+    // This clock stretches the second that `close` has for its calls, so that the machine's speed does not matter.
+    const patient = (delayMs, callback) => nodeClock.setTimer(delayMs === 1000 ? 60_000 : delayMs, callback);
+    const closing = clientWith({ now: () => 0, setTimer: patient }).queue(name, json());
+    for (const i of upTo(13)) {
+      const { open, opened } = gate();
+      const worker = closing.work((job) => new Promise(() => open(job)), { ttl });
+      expect(await opened).toMatchObject({ value: 0, attempt: i + 1 });
+      await worker.close({ timeoutMs: 0 });
+    }
+    const started = [];
+    await using _ = queue.work(({ value }) => void started.push(value), { ttl });
+    await expect.poll(() => started).toEqual([0, 1]);
+    await drained();
+  });
+
+  it("keeps queues with nested names apart", async () => {
+    const { name, queue } = setUp();
+    const nested = ["dead", "ready", "delayed", "running", "data"].map((part) => etcd.queue(`${name}/${part}`));
+    for (const each of nested) await each.enqueue("x");
+    expect([await queue.counts(), (await queue.deadLetters().next()).done]).toEqual([none, true]);
+    for (const each of nested) expect(await each.counts()).toEqual({ ...none, ready: 1 });
+  });
+
+  it("a worker closes when the term that is its options is released", async () => {
+    const { name, queue, drained } = setUp();
+    const term = await etcd.campaign(`${name}-election`, "me", { ttl });
+    const leases = [];
+    const handler = async () => leases.push((await etcd.keyspace(`${name}/.queue/running/`).list().next()).value.lease);
+    await using _ = queue.work(handler, { ...term, ttl });
+    await queue.enqueue(1);
+    await drained();
+    await term.release();
+    await expect.poll(async () => (await etcd.client.lease.timeToLive(leases[0])).ttl).toBe(-1);
+  });
+
+  it("a worker takes no job once its fence fails, although nothing has told it so", async () => {
+    const { name, queue } = setUp();
+    await queue.enqueue(1);
+    const started = [];
+    using calls = countCalls();
+    await using _ = queue.work((job) => started.push(job), {
+      fence: etcd.keyspace(name).compare.exists("-absent"),
+      ttl,
+    });
+    await expect.poll(() => calls.counts.LeaseRevoke).toBe(1);
+    expect([started, await queue.counts()]).toEqual([[], { ...none, ready: 1 }]);
+  });
+
+  it("a job is lost when its claim is deleted, although its lease lives", async () => {
+    const { name, queue } = setUp();
+    await queue.enqueue(1);
+    const { open, opened } = gate();
+    const worker = queue.work((job) => new Promise(() => open(job)), { ttl });
+    const job = await opened;
+    await etcd.keyspace(`${name}/`).deleteAll();
+    await expect.poll(() => job.signal.reason?.reason).toBe("ownershipLost");
+    expect(job.isHeld()).toBe(false);
+    await worker.close({ timeoutMs: 0 });
+  });
+
+  it("a commit takes 126 jobs, or 125 under a lock, and its error says so", async () => {
+    const { name, queue } = setUp();
+    await using lock = await etcd.lock(`${name}-lock`, { ttl });
+    const commit = (length, options?) => etcd.commit({ then: upTo(length).map((i) => queue.op.enqueue(i)) }, options);
+    expect([await commit(126), await commit(125, lock)]).toEqual([true, true]);
+    await expect(commit(127)).rejects.toThrow(/"then" 127.*128 by default, less 2 for an enqueue[^,]*$/);
+    await expect(commit(126, lock)).rejects.toThrow(/"then" 126.*less 2 for an enqueue.*less 1 for the lock$/);
   });
 
   it("enqueues inside a commit only with its branch, and checks the value", async () => {

@@ -76,6 +76,17 @@ describe.each([{}, { dataDir: join(directory, "data") }])("a test server with %j
     await expect.poll(async () => (await server.client.keyspace("").get("here"))?.lease ?? lease).not.toBe(lease);
   });
 
+  test("expire takes a worker before and after it has a lease", async () => {
+    const queue = server.client.queue("q");
+    await queue.enqueue("a");
+    const jobs = [];
+    const worker = queue.work((job) => new Promise(() => jobs.push(job)), { ttl });
+    await server.expire(worker);
+    await expect.poll(() => jobs.length).toBe(1);
+    await server.expire(worker);
+    expect(jobs[0].isHeld()).toBe(false);
+  });
+
   test("the worker of the test before has ended", async () => {
     expect((await server.client.client.lease.list()).leases).toEqual([]);
   });

@@ -3,8 +3,8 @@
 import type { ResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import type { CallOptions } from "./caller.js";
 import { ConcurrencyError } from "./concurrency/errors.js";
-import { type Bytes, toText } from "./keys.js";
-import { type Compare, compare } from "./ops.js";
+import { toText } from "./keys.js";
+import type { Compare } from "./ops.js";
 
 /** The options of a write. A lock, a term or a job can be passed in their place. */
 export interface WriteOptions extends CallOptions {
@@ -16,20 +16,23 @@ export interface WriteOptions extends CallOptions {
 interface Origin {
   readonly client: object;
   readonly clusterId: bigint | undefined;
+  /** Aborted when the holder has lost or released it. */
+  readonly ended: AbortSignal;
   /** A write of that client has shown that the key is gone. */
   onFailed(error: ConcurrencyError): void;
 }
 
 const origins: WeakMap<Compare, Origin> = new WeakMap();
 
-/** The condition that the key, which was created at `revision`, still exists. */
-export function fenceOf(
-  { key, revision }: { readonly key: Bytes; readonly revision: number },
-  origin: Origin,
-): Compare {
-  const fence = compare.createRevision(key, "=", revision);
+/** Records where the condition comes from, and returns it. */
+export function fenceOf(fence: Compare, origin: Origin): Compare {
   origins.set(fence, origin);
   return fence;
+}
+
+/** Unlike the `signal` of a lock, this is aborted by a release too. */
+export function endOf(fence: Compare): AbortSignal | undefined {
+  return origins.get(fence)?.ended;
 }
 
 /** The error of a write whose fence did not hold. Only a write of the holder's own client proves the loss to the holder. */

@@ -1,5 +1,10 @@
 import { expect, it } from "vitest";
-import { connect, Etcd, EtcdClient, json, singleConnection } from "./index.js";
+import { compare, connect, Etcd, EtcdClient, json, op, singleConnection, stm } from "./index.js";
+
+const holding = { signal: new AbortController().signal, isHeld: () => true };
+const lock = { ...holding, fence: compare.createRevision("l", "=", 5), revision: 5, release() {} };
+const job = { ...holding, fence: compare.value("j", "=", "t"), id: "1", value: "v", attempt: 1 };
+const lease = { ...holding, id: 5n, lease: 5n, release() {} };
 
 /** The messages of the call's TypeErrors. Every request fails, which shows that its arguments were accepted. */
 async function refusalsOf(call) {
@@ -30,6 +35,14 @@ it.each([
   ({ etcd, keys }) => etcd.commit({ if: [{ ...keys.compare.revision("a", 5), revision: 5 }] }),
   ({ etcd }) => etcd.commit({}, { when: new Date(), check: true }),
   ({ connect }) => connect("127.0.0.1:1", { endpoints: ["127.0.0.1:1"], keyPrefix: "a/", namespace: "a/" }),
+  ({ keys }) => keys.put("a", "v", { job: "nightly", version: "1.2.0", overwrite: true, iface: "eth0", prevPage: 1 }),
+  ({ keys }) => keys.put("a", "v", { ...lock, mine: lock, ifNotExists: false }),
+  ({ keys }) => keys.put("a", "v", { version: 3, ifRevision: 7 }),
+  ({ keys }) => keys.get("a", { job, prefix: false }),
+  ({ etcd }) => etcd.queue("q").enqueue("a", { ...job, delayMs: 5, other: undefined }),
+  ({ etcd }) => etcd.queue("q").counts(lock),
+  ({ etcd }) => etcd.counter("c").reset(lease),
+  ({ etcd }) => ["a", "b"].map(etcd.queue("q").op.enqueue),
 ])("a call that loses nothing is not refused: %s", async (call) => {
   expect(await refusalsOf(call)).toEqual([]);
 });
@@ -94,6 +107,45 @@ it.each([
   [/"attempts".*"backoffMs"/, ({ etcd }) => etcd.queue("q").work(() => {}, { attempts: 5 })],
   [/concurrency.*positive/, ({ etcd }) => etcd.queue("q").work(() => {}, { concurrency: 0 })],
   [/third argument/, ({ connect }) => connect("127.0.0.1:1", undefined, { namespace: "a/" })],
+  [/"job".*to fence/, ({ keys }) => keys.put("a", "v", { job })],
+  [/"job".*to fence/, ({ keys }) => keys.put("a", "v", { ...lock, job })],
+  [/"guard".*to fence/, ({ keys }) => keys.delete("a", { guard: lock.fence })],
+  [/"held".*to fence/, ({ etcd }) => etcd.commit({}, { held: lock })],
+  [/"job".*to fence/, ({ etcd }) => stm(etcd.client, () => {}, { job })],
+  [/to fence/, ({ etcd }) => etcd.queue("q").enqueue("a", lock.fence)],
+  [/to fence/, ({ etcd }) => etcd.counter("c").increment(lock.fence)],
+  [/to fence/, ({ etcd }) => etcd.client.kv.put("a", "v", lock.fence)],
+  [/after its options/, ({ etcd }) => etcd.queue("q").enqueue("a", { delayMs: 5 }, lock)],
+  [/after its options/, ({ etcd }) => etcd.commit({}, {}, lock)],
+  [/"fence".*each write/, ({ etcd, json }) => etcd.keyspace("k/", json(), lock)],
+  [/"fence".*each increment/, ({ etcd }) => etcd.counter("c", lock)],
+  [/"fence".*to commit/, () => op.put("a", "v", lock)],
+  [/"fence".*to commit/, () => op.delete("a", job)],
+  [/"prefix".*deleteAll/, ({ keys }) => keys.delete("dir/", { prefix: true })],
+  [/"prefix".*deleteAll/, ({ keys }) => keys.op.delete("dir/", { prefix: true })],
+  [/"rangeEnd".*deleteAll/, ({ keys }) => keys.delete("a", { rangeEnd: "z" })],
+  [/"recursive".*deleteAll/, ({ keys }) => keys.op.delete("dir/", { recursive: true })],
+  [/"prefix".*list/, ({ keys }) => keys.get("dir/", { prefix: true })],
+  [/"ignoreLease".*update/, ({ keys }) => keys.put("a", "v", { ignoreLease: true, ifRevision: 5 })],
+  ...Object.entries({
+    prevExist: false,
+    overwrite: false,
+    ifValue: "",
+    version: 0,
+    etag: "x",
+    expectedRevision: 0,
+  }).map(([name, value]) => [new RegExp(`"${name}".*ifRevision`), ({ keys }) => keys.put("a", "v", { [name]: value })]),
+  [/"id"; it takes delayMs/, ({ etcd }) => etcd.queue("q").enqueue("a", { ...lock, id: "x" })],
+  [/"repeat"/, ({ etcd }) => etcd.queue("q").op.enqueue("a", { repeat: false })],
+  [/must be an object/, ({ etcd }) => etcd.queue("q").op.enqueue("a", 5000)],
+  [/"lease".*stays/, ({ etcd }) => etcd.queue("q").enqueue("a", lease)],
+  [/"limiter"/, ({ etcd }) => etcd.queue("q").work(() => {}, { limiter: {} })],
+  [/"timeout"/, ({ etcd }) => etcd.queue("q").work(() => {}, { timeout: 5 })],
+  [/"limit"/, ({ etcd }) => etcd.queue("q").deadLetters({ limit: 5 })],
+  [/"points".*no limit/, ({ etcd }) => etcd.counter("c", { points: 5 })],
+  [/"anything"; it takes ttl/, ({ etcd }) => etcd.counter("c", { anything: 5 })],
+  [/takes no lease/, ({ etcd }) => etcd.counter("c", { ttl: 5 }).increment(lease)],
+  [/must not have the part/, ({ etcd }) => etcd.queue("mail/.queue/dead")],
 ])("a call is refused before anything is sent: %s", async (message, call) => {
   expect(await refusalsOf(call)).toEqual([expect.stringMatching(message)]);
 });

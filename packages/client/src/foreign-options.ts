@@ -3,7 +3,7 @@
  * a `TypeError` that names our form and never shows the value.
  */
 
-import { type Advice, is, isEntry, isLock, type Rules } from "./options.js";
+import { type Advice, howToFence, is, isEntry, isFencing, isLock, type Rules } from "./options.js";
 
 /**
  * Rules that refuse the names, which are separated by spaces. A name passes if one of the options in `unless` is given too, or if
@@ -24,13 +24,24 @@ function isGiven(name: string, value: unknown): boolean {
   return value !== undefined && value !== null && !(name === "lease" && value === 0n);
 }
 
-/** In Consul and NATS KV, the version 0 asks for a key that does not exist. */
+/** Such as `ifValue` and `onlyIfMatch`. */
+const anyCondition = "^(if|onlyIf|only_if)[A-Z_-]";
+/** Such as `prevExist` and `expectedVersion`, whose `false` or 0 is a condition too. */
+const previousState =
+  "^(prev|previous|expect|expected)_?([Ee]xist|[Vv]al|[Vv]ersion|[Rr]ev|[Ii]ndex|[Ss]eq|[Mm]od|[Ee][Tt]ag)";
+
+/** In Consul, the version 0 asks for a key that does not exist. */
 function asksForSomething(name: string, value: unknown): boolean {
   // Ascending order by key is what a read gives anyway.
   if (/order|sort|dir/i.test(name) && typeof value === "string" && /^(asc(end(ing)?)?|key|none)$/i.test(value))
     return false;
   if (name === "ascending" || name === "ScanIndexForward") return value === false;
-  return Boolean(value) || (value === 0 && (name === "cas" || name === "previousSeq"));
+  if (name === "overwrite" || name === "upsert") return value === false;
+  // A text such as "1.2.0" is the program's own version.
+  if (name === "version") return /^\d+$/.test(String(value));
+  if (name === previousState) return true;
+  if (name === anyCondition) return value !== false;
+  return Boolean(value) || (value === 0 && name === "cas");
 }
 
 function isReturnedField(name: string, options: object): boolean {
@@ -42,6 +53,11 @@ function isReturnedField(name: string, options: object): boolean {
 export function refuseSecondArgument(method: string, argument: unknown): void {
   if (!is.object.accepts(argument) || Array.isArray(argument) || Object.keys(argument as object).length === 0) return;
   throw new TypeError(`${method} takes no second argument; give all options in the first`);
+}
+
+/** A lock after the options of a write would fence nothing. */
+export function refuseLateFence(method: string, argument: unknown): void {
+  if (isFencing(argument)) throw new TypeError(`${method} takes no argument after its options; ${howToFence}`);
 }
 
 /**
@@ -67,7 +83,7 @@ export const otherSortNames = "orderBy order_by sortBy sort_by sortTarget sort_t
 
 /** Names for an expiry, as in Deno KV, node-redis, Cloudflare KV, memjs, cookies. */
 export const otherExpiryNames: string =
-  "expireIn expiresIn expire expires expiry expireAt expiresAt expiration expirationTtl maxAge EX PX EXAT PXAT ex px exat pxat";
+  "expireIn expiresIn expire expires expiry expireAt expiresAt expireAfter expireAfterSeconds timeToLive expiration expirationTtl maxAge EX PX EXAT PXAT ex px exat pxat";
 /** Names for a TTL with its unit. */
 export const otherTtlNames = "ttlMs ttlMillis ttlSec ttlSecs ttlSeconds";
 
@@ -85,10 +101,14 @@ export function otherTtlRules(advice: string): Rules {
 export function otherConditionRules(advice: Readonly<Record<"absent" | "exists" | "unchanged", string>>): Rules {
   const unless = ["ifRevision"];
   return {
-    ...foreign("NX nx ifNotExists ifAbsent onlyIfNew ifNoneMatch", advice.absent, unless),
-    ...foreign("XX xx ifExists", advice.exists, unless),
     ...foreign(
-      "cas previousSeq versionstamp ifMatch ifVersion prevIndex prevValue condition",
+      "NX nx ifNotExists ifAbsent onlyIfNew ifNoneMatch IfNoneMatch createOnly overwrite",
+      advice.absent,
+      unless,
+    ),
+    ...foreign("XX xx ifExists mustExist upsert", advice.exists, unless),
+    ...foreign(
+      `cas version versionstamp etag eTag ETag IfMatch resourceVersion condition ConditionExpression ${anyCondition} ${previousState}`,
       advice.unchanged,
       unless,
     ),

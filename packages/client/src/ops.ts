@@ -33,11 +33,13 @@ import {
   check,
   checkOptions,
   exceptFor,
+  howToFence,
   is,
   isLock,
   oneOf,
   type Rule,
   type Rules,
+  whenSet,
 } from "./options.js";
 
 /** What pairs are sorted by. */
@@ -146,6 +148,15 @@ export const fenceRules: Rules = {
     accepts: (value) => value === false || (is.object.accepts(value) && "targetUnion" in (value as object)),
   },
   ...foreign("lock term mutex", "pass it as the options, or as { ...lock, ttl }", ["fence"]),
+  // Every condition has this property, such as a `lock.fence` that was passed as the options.
+  targetUnion: `a condition belongs in "if" of commit; ${howToFence}`,
+};
+
+/** An operation has no condition of its own. */
+export const noFenceRules: Rules = {
+  ...fenceRules,
+  ...foreign("lock term mutex", "pass the lock to commit as its options"),
+  fence: whenSet("pass the lock to commit as its options"),
 };
 
 const getRules: Rules = {
@@ -177,6 +188,9 @@ export const putRules: Rules = {
   ...otherTtlRules(expiryAdvice),
   ttl: expiryAdvice,
 };
+
+const opPutRules: Rules = { ...putRules, ...noFenceRules };
+const opDeleteRules: Rules = { ...deleteRules, ...noFenceRules };
 
 /** A list of objects that have this field. It catches the promise of a call given in place of an operation. */
 function listWith(field: string, expected: string): Rule {
@@ -222,8 +236,8 @@ export function rangeRequest(key: Bytes, given: GetOptions = {}): RangeRequestIn
   };
 }
 
-export function putRequest(key: Bytes, value: Bytes, given: PutOptions = {}): PutRequestInit {
-  const options = checkOptions("put", given, putRules);
+export function putRequest(key: Bytes, value: Bytes, given: PutOptions = {}, rules: Rules = putRules): PutRequestInit {
+  const options = checkOptions("put", given, rules);
   return {
     key: toBytes(key),
     value: toBytes(value),
@@ -234,8 +248,12 @@ export function putRequest(key: Bytes, value: Bytes, given: PutOptions = {}): Pu
   };
 }
 
-export function deleteRequest(key: Bytes, given: DeleteOptions = {}): DeleteRangeRequestInit {
-  const options = checkOptions("delete", given, deleteRules);
+export function deleteRequest(
+  key: Bytes,
+  given: DeleteOptions = {},
+  rules: Rules = deleteRules,
+): DeleteRangeRequestInit {
+  const options = checkOptions("delete", given, rules);
   return { ...wireRange(key, options), prevKv: options.prevKv };
 }
 
@@ -274,8 +292,12 @@ export const op: {
   readonly txn: (txn: Txn) => Op;
 } = {
   get: (key, options) => ({ request: { kind: "requestRange", value: rangeRequest(key, options) } }),
-  put: (key, value, options) => ({ request: { kind: "requestPut", value: putRequest(key, value, options) } }),
-  delete: (key, options) => ({ request: { kind: "requestDeleteRange", value: deleteRequest(key, options) } }),
+  put: (key, value, options) => ({
+    request: { kind: "requestPut", value: putRequest(key, value, options, opPutRules) },
+  }),
+  delete: (key, options) => ({
+    request: { kind: "requestDeleteRange", value: deleteRequest(key, options, opDeleteRules) },
+  }),
   txn: (txn) => ({ request: { kind: "requestTxn", value: txnRequest(txn) } }),
 };
 

@@ -29,6 +29,20 @@ export function isLock(options: object): boolean {
   return "signal" in options && "isHeld" in options;
 }
 
+/** Whether it is a condition, or something that has a fence: a lock, a mutex, a term or a job. */
+export function isFencing(value: unknown): boolean {
+  return isObject(value) && ("targetUnion" in value || (isLock(value) && "fence" in value));
+}
+
+/** Whether the property is one that the options have because they are a lock, a mutex, a term, a job or a lease. */
+export function isFieldOfLock(name: string, options: object): boolean {
+  if (!isLock(options) && !(lockRevision in options)) return false;
+  if (name === "id") return "attempt" in options || "lease" in options;
+  if (name === "value") return "attempt" in options;
+  if (name === "lease") return "id" in options && options.id === (options as { lease?: unknown }).lease;
+  return ["signal", "revision", "isHeld", "release", "proclaim", "key", "attempt"].includes(name);
+}
+
 /** A lock has its `revision` under this key too, so that another revision in `{ ...lock, revision }` can be told from it. */
 export const lockRevision: unique symbol = Symbol.for("etcd-ts.lockRevision");
 
@@ -54,7 +68,10 @@ export function exceptFor(kinds: readonly ((options: object) => boolean)[], advi
   };
 }
 
-/** The options of a method, by name. A string stands for a name that the method lacks, and says what to do instead. */
+/**
+ * The options of a method, by name. A string stands for a name that the method lacks, and says what to do instead. A name that
+ * begins with `^` is a regular expression, for names that have no rule of their own.
+ */
 export type Rules = Readonly<Record<string, Rule | Advice | string>>;
 
 /** A Uint8Array of any realm: test runners such as Jest have their own constructors. */
@@ -209,6 +226,24 @@ export function checkOptions<T>(method: string, options: T, rules: Rules): T {
   return checkValues(method, takesLock ? optionsOfLock(options as Record<string, unknown>) : options, rules) as T;
 }
 
+/** Works like `checkOptions`, but refuses every property that it does not know. A lock or a lease can still be the options. */
+export function checkKnownOptions<T>(method: string, options: T, rules: Rules): T {
+  if (typeof options === "number") check(`the options of ${method}`, options, is.object);
+  const checked = checkOptions(method, options, rules);
+  const known = knownNames(rules);
+  for (const [name, value] of Object.entries(checked as object)) {
+    if (value === undefined || value === null || known.includes(name)) continue;
+    // A read takes the signal of a lock, and needs no fence.
+    if (known.includes("signal") && isFieldOfLock(name === "fence" ? "signal" : name, checked as object)) continue;
+    throw new TypeError(`${method} has no option ${JSON.stringify(name)}; it takes ${known.join(", ")}`);
+  }
+  return checked;
+}
+
+function knownNames(rules: Rules): string[] {
+  return Object.keys(rules).filter((name) => typeof rules[name] === "object");
+}
+
 function checkValues(method: string, options: object, rules: Rules): object {
   let checked = options;
   for (const name of Object.keys(options)) {
@@ -237,15 +272,30 @@ function refuseUndefinedCondition(method: string, rule: Rules[string]): never {
 }
 
 function refuseMistake(method: string, name: string, options: Readonly<Record<string, unknown>>, rules: Rules): void {
-  const known = Object.keys(rules).filter((each) => typeof rules[each] === "object");
   // If the option itself is also present, a similar name is the program's own property.
   const meant = misspeltName(
     name,
-    known.filter((each) => !(each in options)),
+    knownNames(rules).filter((each) => !(each in options)),
   );
-  const rule = Object.hasOwn(rules, name) ? rules[name] : meant && `did you mean "${meant}"?`;
+  const rule = Object.hasOwn(rules, name)
+    ? rules[name]
+    : meant
+      ? `did you mean "${meant}"?`
+      : ruleByPattern(name, rules);
   const advice = typeof rule === "function" ? rule(options[name], options) : rule;
   if (advice !== undefined) throw new TypeError(`${method} has no option ${JSON.stringify(name)}; ${advice}`);
+  // Whatever it is called, a lock among the options of a write is meant to fence it.
+  const value = options[name] as { readonly fence?: unknown };
+  if ("fence" in rules && isFencing(value) && (value.fence ?? value) !== options["fence"]) {
+    throw new TypeError(`${method} has no option ${JSON.stringify(name)}; ${howToFence}`);
+  }
+}
+
+export const howToFence = "to fence a write, pass the lock, term or job itself as its options, or as { ...lock, ttl }";
+
+function ruleByPattern(name: string, rules: Rules): Rules[string] | undefined {
+  const pattern = Object.keys(rules).find((each) => each.startsWith("^") && new RegExp(each).test(name));
+  return pattern === undefined ? undefined : rules[pattern];
 }
 
 function describe(value: unknown): string {

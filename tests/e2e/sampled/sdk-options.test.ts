@@ -183,7 +183,7 @@ const methods = {
     "2",
     { revision: "1", keysOnly: "", ...refused("prefix reverse") },
   ],
-  getMany: [async (o) => values(await keys.getMany(["a", "b"], o)), "2 3", { revision: "1 -" }],
+  getMany: [async (o) => values(await keys.getMany(["a", "b"], o)), "2 3", { revision: "1 -", ...refused("prefix") }],
   count: [(o) => keys.count(o), 2, { revision: 1, prefix: 1, startKey: 1, endKey: 1 }],
   list: [async (o) => values(await take(keys.list(o))), "2 3", listing],
   page: [async (o) => values((await keys.page(o)).entries), "2 3", listing],
@@ -242,7 +242,11 @@ const methods = {
 };
 const operations = {
   "op.put": [(o) => written(etcd.commit(putA(o))), "v 3/900", { ...inOperation, ...expiring, ...refused("prefix") }],
-  "op.delete": [(o) => written(etcd.commit({ then: [keys.op.delete("a", o)] })), "3/900", inOperation],
+  "op.delete": [
+    (o) => written(etcd.commit({ then: [keys.op.delete("a", o)] })),
+    "3/900",
+    { ...inOperation, ...refused("prefix") },
+  ],
 };
 /** Further ways through the methods that make other requests. */
 const paths = {

@@ -5,7 +5,7 @@ import { bounded } from "../bounds.js";
 import type { CallOptions } from "../caller.js";
 import { closedError } from "../errors.js";
 import { fenceOf } from "../fence.js";
-import type { Compare } from "../ops.js";
+import { type Compare, compare } from "../ops.js";
 import { backOff } from "../persist.js";
 import { isTransient } from "../retry.js";
 import { waitForDeletion } from "./deletion.js";
@@ -36,9 +36,10 @@ export class Ownership {
     this.#queue = queue;
     this.#header = header;
     this.#metadata = metadata;
-    this.fence = fenceOf(place, {
+    this.fence = fenceOf(compare.createRevision(place.key, "=", place.revision), {
       client: queue.session.client.kv,
       clusterId: header?.clusterId,
+      ended: this.#over.signal,
       onFailed: (error) => this.lose(error),
     });
   }

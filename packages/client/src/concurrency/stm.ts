@@ -11,7 +11,8 @@ import type { WithHeader } from "../caller.js";
 import type { EtcdClient } from "../client.js";
 import type { WriteOptions } from "../fence.js";
 import { type Bytes, toBytes, toText } from "../keys.js";
-import { type Compare, compare, type Op, op, type PutOptions } from "../ops.js";
+import { type Compare, compare, fenceRules, type Op, op, type PutOptions } from "../ops.js";
+import { checkOptions } from "../options.js";
 import { ConcurrencyError } from "./errors.js";
 import { readPairs } from "./queue.js";
 
@@ -51,11 +52,12 @@ const defaultAttemptsMax = 1000;
  * Runs `apply` until it commits; resolves with what it returned, and the header of the transaction. `timeoutMs` bounds
  * all runs together.
  */
-export function stm<T>(
+export async function stm<T>(
   client: EtcdClient,
   apply: (transaction: Transaction) => Promise<T> | T,
   options: StmOptions = {},
 ): Promise<{ readonly result: T; readonly txn: WithHeader<TxnResponse> }> {
+  checkOptions("stm", options, fenceRules);
   if (options.timeoutMs === undefined) return runs(client, apply, options);
   // The signal ends all runs at the deadline. Each request keeps the timeout, so that the client's does not end it sooner.
   return bounded(client.clock, options, ({ signal }) =>

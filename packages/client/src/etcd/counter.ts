@@ -9,10 +9,10 @@ import type { EtcdClient } from "../client.js";
 import { ConcurrencyError } from "../concurrency/errors.js";
 import { readPairs } from "../concurrency/queue.js";
 import type { WriteOptions } from "../fence.js";
-import { foreign, otherTtlRules } from "../foreign-options.js";
+import { foreign, otherTtlRules, refuseLateFence } from "../foreign-options.js";
 import { toBytes } from "../keys.js";
 import { compare, type ExpiringOp, fenceRules, type Op, op, type Txn } from "../ops.js";
-import { callRules, check, checkOptions, is, type Rules } from "../options.js";
+import { callRules, check, checkKnownOptions, is, type Rules } from "../options.js";
 import { beforeWrite, wholeCall } from "../whole-call.js";
 import { expiringTxn } from "./expiry.js";
 
@@ -22,10 +22,18 @@ export interface CounterOptions {
   readonly ttl?: number | undefined;
 }
 
+/** The options of `Counter.increment`. */
+export interface IncrementOptions extends WriteOptions {
+  /** From now on, the counter is deleted with this lease. A counter with a `ttl` takes none. */
+  readonly lease?: bigint | { readonly id: bigint } | undefined;
+}
+
 const counterRules: Rules = {
   ...otherTtlRules('use "ttl", in seconds'),
   ...foreign("lease window windowMs duration", 'use "ttl", in seconds'),
   ...foreign("initial start by step", "a counter starts at 0 and adds one"),
+  ...foreign("limit max points", "a counter has no limit; compare the count that increment returns"),
+  fence: "pass the lock to each increment as its options",
   ttl: is.positive,
 };
 const onCounter = "give it to the counter: etcd.counter(key, { ttl })";
@@ -36,6 +44,7 @@ const writeRules: Rules = {
   ...foreign("by amount delta step", "a counter adds one; for other sums, use update of a keyspace"),
   ttl: onCounter,
 };
+const incrementRules: Rules = { ...writeRules, lease: is.id };
 
 /** By key, the increments of a client that are starting a window. The others wait for them, and so grant no lease. */
 const starting: WeakMap<EtcdClient, Map<string, Promise<unknown>>> = new WeakMap();
@@ -52,7 +61,7 @@ export class Counter {
 
   constructor(client: EtcdClient, given: string, options: CounterOptions) {
     const key = check("the key", given, is.name);
-    const { ttl } = checkOptions("counter", options, counterRules);
+    const { ttl } = checkKnownOptions("counter", options, counterRules);
     this.#client = client;
     this.#name = key;
     this.#key = toBytes(key);
@@ -60,17 +69,20 @@ export class Counter {
   }
 
   /** Adds one, at most once, and resolves with the new count. */
-  async increment(options: WriteOptions = {}): Promise<number> {
+  increment(options?: IncrementOptions): Promise<number>;
+  async increment(options: IncrementOptions = {}, second?: unknown): Promise<number> {
+    refuseLateFence("increment", second);
     check("the argument of increment, which always adds one,", options, is.object);
-    const checked = checkOptions("increment", options, writeRules);
+    const { lease, ...checked } = checkKnownOptions("increment", options, incrementRules);
+    if (this.#ttl !== undefined && lease) throw new TypeError("a counter with a ttl takes no lease");
     if (this.#ttl !== undefined) return this.#incrementInWindow(checked);
-    const txn = this.#add(op.txn(this.#start(undefined, op.get(this.#key))));
+    const txn = this.#add(op.txn(this.#start(undefined, op.get(this.#key), lease)), lease);
     return this.#countOf(await this.#client.kv.txn(txn, checked)) as number;
   }
 
   /** The count. It is 0 before the first increment, and after the window has ended. */
   async get(options: CallOptions = {}): Promise<number> {
-    const { signal, timeoutMs, metadata } = checkOptions("get", options, callRules);
+    const { signal, timeoutMs, metadata } = checkKnownOptions("get", options, callRules);
     const [kv] = (await this.#client.kv.get(this.#key, { signal, timeoutMs, metadata })).kvs;
     this.#refuseData(kv);
     return kv?.version ?? 0;
@@ -80,7 +92,7 @@ export class Counter {
   async reset(options: WriteOptions = {}): Promise<void> {
     const key = this.#key;
     const txn = { compare: [compare.value(key, "=", emptyBytes)], success: [op.delete(key)], failure: [op.get(key)] };
-    this.#refuseData(readBy(await this.#client.kv.txn(txn, checkOptions("reset", options, writeRules))));
+    this.#refuseData(readBy(await this.#client.kv.txn(txn, checkKnownOptions("reset", options, writeRules))));
   }
 
   async #incrementInWindow(options: WriteOptions): Promise<number> {
@@ -118,22 +130,22 @@ export class Counter {
   }
 
   /** Adds one to a counter that exists, with its window if it needs one. */
-  #add(otherwise: Op): Txn {
+  #add(otherwise: Op, lease?: IncrementOptions["lease"]): Txn {
     const key = this.#key;
     return {
       compare: [
         compare.value(key, "=", emptyBytes),
         ...(this.#ttl === undefined ? [] : [compare.lease(key, "!=", 0n)]),
       ],
-      success: [op.put(key, emptyBytes, { ignoreLease: true, prevKv: true })],
+      success: [op.put(key, emptyBytes, { lease, ignoreLease: !lease, prevKv: true })],
       failure: [otherwise],
     };
   }
 
   /** Creates the counter, or gives one that has no lease its window, unless another client has been faster. */
-  #start(seen: KeyValue | undefined, otherwise: Op): Txn {
+  #start(seen: KeyValue | undefined, otherwise: Op, lease?: IncrementOptions["lease"]): Txn {
     const put: ExpiringOp = {
-      ...op.put(this.#key, emptyBytes, { prevKv: true }),
+      ...op.put(this.#key, emptyBytes, { lease, prevKv: true }),
       ...(this.#ttl && { ttl: this.#ttl }),
     };
     const unchanged = compare.createRevision(this.#key, "=", seen?.createRevision ?? 0);

@@ -12,7 +12,7 @@ import { EtcdError, isEtcdError } from "@etcd-ts/api";
 import type { CallOptions } from "../caller.js";
 import { EtcdClient, type EtcdClientOptions } from "../client.js";
 import type { WriteOptions } from "../fence.js";
-import { foreign } from "../foreign-options.js";
+import { foreign, refuseLateFence } from "../foreign-options.js";
 import { toText } from "../keys.js";
 import type { Loop } from "../leavable.js";
 import { type Compare, compareList, type Op, opList, type Txn } from "../ops.js";
@@ -59,6 +59,11 @@ interface Commit {
   readonly if?: readonly Compare[];
   readonly then?: readonly Op[];
   readonly else?: readonly Op[];
+}
+
+interface Committed {
+  readonly succeeded: boolean;
+  readonly revision: number;
 }
 
 /**
@@ -118,11 +123,13 @@ export class Etcd implements AsyncDisposable {
   }
 
   /** A count in one key, which any number of clients can raise at once. With a `ttl` it counts within a window. */
-  counter(key: string, options: CounterOptions = {}): Counter {
+  counter(key: string, options?: CounterOptions): Counter;
+  counter(key: string, options: CounterOptions = {}, third?: unknown): Counter {
+    refuseLateFence("counter", third);
     return new Counter(this.client, key, options);
   }
 
-  /** A queue of jobs, which are text unless a codec says otherwise. It owns the keys under `NAME/`, so store no data there. */
+  /** A queue of jobs, which are text unless a codec says otherwise. It owns the keys under `NAME/.queue/`. */
   queue(name: string): JobQueue<string>;
   queue<T, Input = T>(name: string, codec: Codec<T, Input>): JobQueue<T, Input>;
   queue(name: string, codec: Codec<unknown> = text as Codec<unknown>, third?: unknown): JobQueue<unknown> {
@@ -190,15 +197,16 @@ export class Etcd implements AsyncDisposable {
   }
 
   /** Does `then` if all conditions hold, otherwise `else`, at one revision; resolves with whether they held. With a lost lock as its options, it does neither, and rejects. */
-  async commit(txn: Commit, wait: WriteOptions = {}): Promise<boolean> {
+  commit(txn: Commit, wait?: WriteOptions): Promise<boolean>;
+  async commit(txn: Commit, wait: WriteOptions = {}, third?: unknown): Promise<boolean> {
+    refuseLateFence("commit", third);
     return (await this.commitWithRevision(txn, wait)).succeeded;
   }
 
   /** Works like `commit`. `revision` is that of its writes, or the current one if it changed nothing. */
-  async commitWithRevision(
-    txn: Commit,
-    wait: WriteOptions = {},
-  ): Promise<{ readonly succeeded: boolean; readonly revision: number }> {
+  commitWithRevision(txn: Commit, wait?: WriteOptions): Promise<Committed>;
+  async commitWithRevision(txn: Commit, wait: WriteOptions = {}, third?: unknown): Promise<Committed> {
+    refuseLateFence("commit", third);
     const { if: compare, then: success, else: failure } = checkOptions("a transaction", txn, commitRules);
     const request = { compare, success, failure };
     const misplaced = besideTxnRules(request);
@@ -206,7 +214,7 @@ export class Etcd implements AsyncDisposable {
     if (typeof wait === "object") checkOptions("commit", wait, misplaced);
     const call = withCallOptionsOf(txn, checkOptions("commit", wait, callRules));
     const { response } = await expiringTxn(this.client, request, call).catch((error: unknown) => {
-      throw withOpsLimit(error, request);
+      throw withOpsLimit(error, request, call);
     });
     return { succeeded: response.succeeded, revision: response.header.revision };
   }
@@ -247,12 +255,28 @@ function withCallOptionsOf(txn: Commit & WriteOptions, call: WriteOptions): Writ
 }
 
 /** The server's text must stay etcd's, which names neither the limit nor its value. */
-function withOpsLimit(error: unknown, { compare = [], success = [], failure = [] }: Txn): unknown {
+function withOpsLimit(error: unknown, txn: Txn, { fence }: WriteOptions): unknown {
+  const { compare = [], success = [], failure = [] } = txn;
   if (!isEtcdError(error) || error.reason !== "tooManyOps") return error;
   const { code, reason, outcome } = error;
   const counts = `"if" has ${compare.length}, "then" ${success.length} and "else" ${failure.length}`;
-  const message = `${error.message}: ${counts}; the limit for each is the server's --max-txn-ops, 128 by default`;
+  const nested = nestedOpsOf(txn);
+  const deductions = [
+    ...(nested > 0 ? [`, less ${nested} for an enqueue or a nested transaction`] : []),
+    ...(fence ? [", less 1 for the lock"] : []),
+  ];
+  const limit = `the server's --max-txn-ops, 128 by default${deductions.join("")}`;
+  const message = `${error.message}: ${counts}; the limit for each is ${limit}`;
   return Object.assign(new EtcdError({ code, message, outcome }, error), { reason });
+}
+
+/** The longest list of a nested transaction counts against the limit of those around it. Source: etcd v3rpc/key.go checkTxnRequest. */
+function nestedOpsOf({ success = [], failure = [] }: Txn): number {
+  return [...success, ...failure].reduce((max, { request }) => {
+    if (request?.kind !== "requestTxn") return max;
+    const { compare = [], success = [], failure = [] } = request.value;
+    return Math.max(max, Math.max(compare.length, success.length, failure.length) + nestedOpsOf(request.value));
+  }, 0);
 }
 
 /** The candidate with the oldest key leads. Source: etcd client/v3/concurrency/election.go. */

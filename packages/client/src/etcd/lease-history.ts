@@ -21,8 +21,11 @@ export async function watchHistory(session: Session, metadata: CallOptions["meta
   const { leaseWrites } = client.kv;
   const renewals = client.lease.keepAlive(leaseId, { signal: ended });
   let isCheckDue = false;
+  // A write after the restore can become the latest before the next renewal, and would pass the check.
+  let beforeFailure: LeaseWrite | undefined;
   renewals.observer.onFailure = () => {
     isCheckDue = true;
+    beforeFailure ??= leaseWrites.latest(leaseId);
   };
   leaseWrites.track(leaseId);
   let last: ResponseHeader | undefined;
@@ -33,10 +36,14 @@ export async function watchHistory(session: Session, metadata: CallOptions["meta
       let isChanged = hasJumped(last, header) || header.revision - (write?.revision ?? header.revision) >= jumpMin;
       last = header;
       if (!isChanged && write !== undefined && (isCheckDue || header.revision < write.revision)) {
-        isCheckDue = false;
-        const found = await isUndone(client, write, { signal: ended, metadata, isBackground: true });
-        isCheckDue ||= found === undefined;
-        isChanged = found === true;
+        const earlier = beforeFailure;
+        [isCheckDue, beforeFailure] = [false, undefined];
+        const call = { signal: ended, metadata, isBackground: true };
+        const found = await Promise.all(
+          [...new Set([earlier ?? write, write])].map((each) => isUndone(client, each, call)),
+        );
+        if (found.includes(undefined)) [isCheckDue, beforeFailure] = [true, earlier ?? beforeFailure];
+        isChanged = found.includes(true);
       }
       if (isChanged) return session.lose(lostLeaseError("the cluster was restored, so the lease's keys may be gone"));
     }

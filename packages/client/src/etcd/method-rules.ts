@@ -12,7 +12,7 @@ import {
   otherTtlNames,
   otherTtlRules,
 } from "../foreign-options.js";
-import { type ExpiringOp, fenceRules, type Txn } from "../ops.js";
+import { type ExpiringOp, fenceRules, noFenceRules, type Txn } from "../ops.js";
 import {
   type Advice,
   callRules,
@@ -20,6 +20,7 @@ import {
   checkOptions,
   exceptFor,
   is,
+  isFieldOfLock,
   isLock,
   type Rule,
   type Rules,
@@ -28,9 +29,6 @@ import {
 
 const inCommit = 'make it a condition in "if" of commit';
 const asCondition = 'use compare.revision(key, revision) in "if" of commit';
-const asFence = "pass the lock to commit as its options";
-/** `targetUnion` is a property of every condition, such as a `lock.fence` that was passed as the options. */
-const notAnOption = 'a condition belongs in "if" of commit';
 const oneKeyOnly = "a condition applies to one key";
 const notInUpdate = 'update compares the revision that it has read; use put with "ifRevision"';
 const byKey = 'entries are sorted by key; for descending order, use "reverse: true"';
@@ -40,8 +38,14 @@ const expiry: Rules = { lease: is.id, ttl: is.positive, ...otherTtlRules('use "t
 const noConditions: Rules = {
   ...fenceRules,
   if: whenSet(inCommit),
-  targetUnion: notAnOption,
 };
+const otherKeyRules: Rules = {
+  ...foreign("keyPrefix", 'use a keyspace, or the client\'s "namespace"'),
+  ...foreign("recursive recurse", "use deleteAll"),
+};
+/** The low-level client's ranges. A keyspace's methods for one key never act on another. */
+const noRange = (advice: string): Rules => foreign("prefix fromKey rangeEnd", advice);
+const noKeeping: Rules = foreign("ignoreLease ignoreValue", "use update, which keeps the expiry");
 const asIfRevision: Advice = (_, { ifRevision }) => (ifRevision === undefined ? 'use "ifRevision"' : undefined);
 const conditional: Rules = {
   ...noConditions,
@@ -50,8 +54,7 @@ const conditional: Rules = {
     exists: 'use compare.exists(key) in "if" of commit',
     unchanged: 'use "ifRevision" with the revision of the entry, or 0 for a key that does not exist',
   }),
-  ...foreign("keyPrefix", 'use a keyspace, or the client\'s "namespace"'),
-  ...foreign("recursive recurse", "use deleteAll"),
+  ...otherKeyRules,
   ifRevision: is.integer,
   revision: asIfRevision,
 };
@@ -63,8 +66,7 @@ const otherConditions = otherConditionRules({
 const operation: Rules = {
   ...noConditions,
   ...otherConditions,
-  ...foreign("lock term mutex", asFence),
-  fence: whenSet(asFence),
+  ...noFenceRules,
   ifRevision: asCondition,
   revision: asCondition,
 };
@@ -115,10 +117,12 @@ export const rulesOf: Readonly<Record<Method, Rules>> = {
   keyspace: {
     ...foreign(`ttl lease ${otherExpiryNames} ${otherTtlNames}`, 'give "ttl" to each write, in seconds'),
     ...foreign("keyPrefix prefix namespace", "the prefix is the first argument"),
+    ...noFenceRules,
+    ...foreign("lock term mutex fence", "pass the lock to each write as its options"),
     onInvalid: is.function,
   },
-  get: { ...read, serializable: is.boolean, notBefore: is.integer },
-  getMany: read,
+  get: { ...read, ...noRange("use list"), serializable: is.boolean, notBefore: is.integer },
+  getMany: { ...read, ...noRange("use list") },
   count: counted,
   list: { ...listed, ...foreign("cursor", 'use page with "cursor"'), limit: is.limit },
   page: {
@@ -138,7 +142,7 @@ export const rulesOf: Readonly<Record<Method, Rules>> = {
     limit: whenSet(wholeHistory),
     reverse: whenSet(wholeHistory),
   },
-  put: { ...callRules, ...expiry, ...conditional },
+  put: { ...callRules, ...expiry, ...conditional, ...noKeeping },
   update: {
     ...callRules,
     ...expiry,
@@ -147,10 +151,14 @@ export const rulesOf: Readonly<Record<Method, Rules>> = {
     ifRevision: notInUpdate,
     revision: exceptFor([isLock], notInUpdate),
   },
-  delete: { ...callRules, ...conditional },
+  delete: { ...callRules, ...conditional, ...noRange("use deleteAll({ prefix })") },
   deleteIfRevision: { prefix: oneKeyOnly, fromKey: oneKeyOnly, rangeEnd: oneKeyOnly },
-  opPut: { ...expiry, ...operation },
-  opDelete: operation,
+  opPut: { ...expiry, ...operation, ...noKeeping },
+  opDelete: {
+    ...operation,
+    ...otherKeyRules,
+    ...noRange("use deleteAll({ prefix }), or in a commit the low-level op.delete with the whole key"),
+  },
   watch: { ...watchKey, ...watchedPart },
   watchKey,
   follow: {
@@ -160,9 +168,6 @@ export const rulesOf: Readonly<Record<Method, Rules>> = {
     revision: noRevision('use list with "revision", or watch with "fromRevision"'),
   },
 };
-
-/** The other properties of a lock, a term, a mutex or a job. */
-const lockFields = ["revision", "isHeld", "release", "proclaim", "key", "id", "value", "attempt"];
 
 /** Refuses everything that is not known, also `prefix: undefined`, because ignoring it would delete the whole keyspace. */
 export function checkDeleteAll<T extends object>(options: T): T {
@@ -176,7 +181,7 @@ export function checkDeleteAll<T extends object>(options: T): T {
   });
   const checked = checkOptions("deleteAll", options, { ...operation, ...rules });
   if ("prefix" in options) check("the option prefix of deleteAll", options.prefix, is.string);
-  const isOfLock = (name: string): boolean => isLock(options) && "fence" in options && lockFields.includes(name);
+  const isOfLock = (name: string): boolean => "fence" in options && isFieldOfLock(name, options);
   const other = Object.keys(options).find((name) => typeof rules[name] !== "object" && !isOfLock(name));
   if (other !== undefined) throw new TypeError(`deleteAll has no option ${JSON.stringify(other)}; ${advice}`);
   return checked;
@@ -218,7 +223,6 @@ export function besideTxnRules({ compare = [], success = [], failure = [] }: Txn
     revision: (value, { fence }) => (compares(value) || fence ? undefined : asCondition),
     ifRevision: (value) => (compares(value) ? undefined : asCondition),
     ...fenceRules,
-    targetUnion: (value) => (compare.some((each) => each.targetUnion === value) ? undefined : notAnOption),
     if: (value) => (Array.isArray(value) && value.length > compare.length ? "put it in the first argument" : undefined),
   };
 }

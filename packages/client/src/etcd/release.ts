@@ -47,7 +47,7 @@ export function waitAtMost(clock: ClientClock, work: Promise<unknown>, wait: Wai
   return bounded(clock, wait, (bounds) => bounds.race(work)).catch(() => {});
 }
 
-/** `etcdForTests` finds the lease of an object under this key, which all copies of the package share. */
+/** `etcdForTests` finds the lease of an object under this key, which all copies of the package share. It is null before the grant. */
 export const leaseHandle: unique symbol = Symbol.for("etcd-ts.leaseHandle");
 
 export interface LeaseHandle {

@@ -3,7 +3,7 @@
 import { Relay } from "../platform/network/relay.js";
 import { type EmbeddedEtcd, type EmbedOptions, type OwnedEtcd, startOwnedEtcd, unlessEnded } from "./embedded.js";
 
-/** A lock, a term, a lease, an announcement, a job or a worker of the SDK has its lease under this key. */
+/** A lock, a term, a lease, an announcement, a job or a worker of the SDK has its lease under this key, or null until it has one. */
 const leaseHandle = Symbol.for("etcd-ts.leaseHandle");
 
 interface LeaseHandle {
@@ -73,7 +73,9 @@ export class TestServer {
   }
 
   expire(target: object | string | bigint): Promise<void> {
-    const handle = (target as { readonly [leaseHandle]?: LeaseHandle } | undefined)?.[leaseHandle];
+    const handle = (target as { readonly [leaseHandle]?: LeaseHandle | null } | undefined)?.[leaseHandle];
+    // A worker without a lease has no job, just as after an expiry.
+    if (handle === null) return Promise.resolve();
     return this.#member.asOwner(async ({ kv, lease }) => {
       const entry =
         typeof target === "string" ? (await kv.get(target)).kvs[0] : (target as { readonly lease?: unknown });

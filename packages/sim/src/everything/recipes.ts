@@ -4,7 +4,7 @@ import { Etcd, type Held } from "@etcd-ts/client";
 import type { Incarnation } from "../incarnation.js";
 import type { SimRandom } from "../random.js";
 import { checkFences, checkFollowed, checkGrants, describeRange, type Grant, type State } from "../sdk/checkers.js";
-import { checkJobs, jobQueue, type Success } from "../sdk/job-checker.js";
+import { checkJobs, jobKeys, type Success } from "../sdk/job-checker.js";
 import { dataPrefix, hostPrefix, programs } from "../sdk/programs.js";
 import type { Site } from "./site.js";
 import type { Timeline } from "./timeline.js";
@@ -129,7 +129,7 @@ export class Recipes {
   /** The jobs that wait or run. */
   get #tickets(): number | undefined {
     const model = this.#site.timeline?.model;
-    return model?.range({ key: `${jobQueue}/delayed/`, rangeEnd: `${jobQueue}/ready0` }, model.revision).length;
+    return model?.range({ key: `${jobKeys}/delayed/`, rangeEnd: `${jobKeys}/ready0` }, model.revision).length;
   }
 
   /** Unless an operator interfered, the holder before must know by now that it no longer holds. */

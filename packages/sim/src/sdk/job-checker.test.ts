@@ -5,7 +5,10 @@ import { checkJobs } from "./job-checker.js";
 function timeline(...states) {
   const entryOf = (text) => {
     const [name, createRevision = 1, version = 1] = text.split(":");
-    return [`jobs/${name}`, { value: "", createRevision: Number(createRevision), version: Number(version) }];
+    return [
+      `jobs/.queue/${name}`,
+      { value: `t${createRevision}`, createRevision: Number(createRevision), version: Number(version) },
+    ];
   };
   return new Map(states.map((state, at) => [at, new Map(state.split(" ").filter(Boolean).map(entryOf))]));
 }
@@ -14,11 +17,11 @@ const done = timeline("data/a ready/a", "data/a ready/a:1:2 running/a:5", "");
 const two = "data/a ready/a:1 data/b";
 
 it("accepts a job that its holder has done", () => {
-  expect(checkJobs([done], ["a"], [{ id: "a", claimedAt: 5 }])).toBeUndefined();
+  expect(checkJobs([done], ["a"], [{ id: "a", token: "t5" }])).toBeUndefined();
 });
 
 it.each([
-  ["not by a worker that had it", done, [{ id: "a", claimedAt: 4 }]],
+  ["not by a worker that had it", done, [{ id: "a", token: "t4" }]],
   ["the tickets and dead letters are []", timeline("data/a"), []],
   ["are [a,a]", timeline("data/a ready/a delayed/1-a"), []],
   ["has no ticket", timeline("running/a"), []],

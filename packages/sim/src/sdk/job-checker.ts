@@ -3,16 +3,17 @@
 import type { State, Timeline } from "./checkers.js";
 
 export const jobQueue = "jobs";
+export const jobKeys = "jobs/.queue";
 
 /** A handler has returned normally. */
 export interface Success {
   readonly id: string;
-  /** The revision of the claim under which it ran. */
-  readonly claimedAt: number;
+  /** The value of the claim under which it ran. */
+  readonly token: string;
 }
 
 function namesIn(state: State, directory: string): string[] {
-  const prefix = `${jobQueue}/${directory}/`;
+  const prefix = `${jobKeys}/${directory}/`;
   return [...state.keys()].filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
 }
 
@@ -54,17 +55,17 @@ function checkState(state: State): string | undefined {
 /** A job is removed only after a success under the claim that it has then. */
 function checkEnds(before: State, state: State, successes: readonly Success[]): string | undefined {
   const wrong = namesIn(before, "data").find((id) => {
-    if (state.has(`${jobQueue}/data/${id}`)) return false;
+    if (state.has(`${jobKeys}/data/${id}`)) return false;
     const name = namesIn(before, "running").find((each) => idOf(each) === id);
-    const claimedAt = before.get(`${jobQueue}/running/${name}`)?.createRevision;
-    return !successes.some((success) => success.id === id && success.claimedAt === claimedAt);
+    const token = before.get(`${jobKeys}/running/${name}`)?.value;
+    return !successes.some((success) => success.id === id && success.token === token);
   });
   return wrong && `job ${wrong} was removed, but not by a worker that had it and had done it`;
 }
 
 /** A job is first claimed only when all that were enqueued before it have been. The ticket's version counts its claims. */
 function checkOrder(before: State, state: State): string | undefined {
-  const ticketOf = (of: State, id: string) => of.get(`${jobQueue}/ready/${id}`);
+  const ticketOf = (of: State, id: string) => of.get(`${jobKeys}/ready/${id}`);
   const waiting = namesIn(before, "ready").filter((id) => ticketOf(before, id)?.version === 1);
   const started = waiting.find((id) => ticketOf(state, id)?.version === 2);
   if (started === undefined) return undefined;

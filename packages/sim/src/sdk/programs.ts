@@ -80,7 +80,7 @@ export const programs: Readonly<Record<Role, Program>> = {
     const handler = async ({ id, value, attempt, fence }: Job<number>): Promise<void> => {
       await etcd.client.sleep(random.exponential(700));
       if (attempt <= value) throw planned;
-      succeeded({ id, claimedAt: Number(fence.targetUnion?.value) });
+      succeeded({ id, token: toText(fence.targetUnion?.value as Uint8Array) });
     };
     return new Promise((_, reject) => {
       const onError = (error: unknown): void => {

@@ -13,8 +13,8 @@ import { type Layout, nameAt, type Ticket, timeMsOf, wallTimeMs } from "./layout
 
 /** A ticket that nobody had claimed when it was read, or that this worker has claimed without learning of it. */
 export interface Candidate extends Ticket {
-  /** The revision of that claim. */
-  readonly claimedAt: number | undefined;
+  /** The value of that claim. */
+  readonly token: string | undefined;
 }
 
 /** The worker, as the claims show it. */
@@ -151,7 +151,7 @@ export class Backlog {
     this.#candidates = tickets.flatMap(({ lane, name }): Candidate | [] => {
       const claim = claims.get(name);
       const isFree = claim === undefined || (claim.lease === claimant.lease && !busy.has(name));
-      return isFree ? { lane, name, claimedAt: claim?.createRevision } : [];
+      return isFree ? { lane, name, token: claim && toText(claim.value) } : [];
     });
     // The next page begins right after the last ticket, and not at `to`, because jobs may still be added in between.
     const end = last ?? tickets.reduce((max, { name }) => (name > max ? name : max), "");

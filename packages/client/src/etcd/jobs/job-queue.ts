@@ -3,10 +3,10 @@
 import type { CallOptions } from "../../caller.js";
 import type { EtcdClient } from "../../client.js";
 import type { WriteOptions } from "../../fence.js";
-import { foreign, otherExpiryNames } from "../../foreign-options.js";
+import { foreign, otherExpiryNames, refuseLateFence } from "../../foreign-options.js";
 import type { Loop } from "../../leavable.js";
-import { type CheckedOp, compare, fenceRules, type Op, op } from "../../ops.js";
-import { callRules, check, checkOptions, is, type Rules, whenSet } from "../../options.js";
+import { type CheckedOp, compare, fenceRules, noFenceRules, type Op, op } from "../../ops.js";
+import { callRules, check, checkKnownOptions, is, type Rules } from "../../options.js";
 import { loopCall } from "../../whole-call.js";
 import { type Codec, InvalidValueError } from "../codec.js";
 import { Entries } from "../entries.js";
@@ -44,13 +44,14 @@ const jobRules: Rules = {
   ...foreign("delay delaySeconds DelaySeconds startAfter runAt", 'use "delayMs"'),
   ...foreign("attempts retries backoff backoffMs backoffSchedule", 'give "backoffMs" to work'),
   ...foreign("priority lifo", "jobs start in their order; use a queue for each priority"),
-  ...foreign("jobId singletonKey ifRevision", "to enqueue once, use op.enqueue in a commit with a condition"),
-  ...foreign(`ttl lease ${otherExpiryNames}`, "a job stays until it is done"),
+  ...foreign("jobId dedupe singletonKey ifRevision", "to enqueue once, use op.enqueue in a commit with a condition"),
+  ...foreign(`ttl ${otherExpiryNames}`, "a job stays until it is done"),
+  lease: "a job stays until it is done",
   delayMs: pauseRule,
 };
 const writeRules: Rules = { ...callRules, ...fenceRules };
 const enqueueRules: Rules = { ...jobRules, ...writeRules };
-const opRules: Rules = { ...jobRules, fence: whenSet("pass the lock to commit as its options") };
+const opRules: Rules = { ...jobRules, ...noFenceRules };
 /** Dead letters are read with their values, in pages of this many. */
 const deadPageLimit = 32;
 
@@ -60,7 +61,13 @@ export class JobQueue<T, Input = T> {
   readonly op: {
     /** Adds a job if its branch of the commit is done. */
     enqueue(value: Input, options?: EnqueueOptions): Op;
-  } = { enqueue: (value, options = {}) => this.#adding(value, checkOptions("op.enqueue", options, opRules)).op };
+  } = {
+    enqueue: (value, options = {}, third?: unknown) => {
+      refuseLateFence("op.enqueue", third);
+      // `values.map(op.enqueue)` passes an index and the array.
+      return this.#adding(value, Array.isArray(third) ? {} : checkKnownOptions("op.enqueue", options, opRules)).op;
+    },
+  };
   readonly #client: EtcdClient;
   readonly #layout: Layout;
   readonly #entries: Entries<T>;
@@ -72,23 +79,26 @@ export class JobQueue<T, Input = T> {
   }
 
   /** Adds a job, at most once, and resolves with its id. */
-  async enqueue(value: Input, options: EnqueueOptions & WriteOptions = {}): Promise<string> {
-    check("the options of enqueue", options, is.object);
-    const { delayMs, signal, timeoutMs, metadata, fence } = checkOptions("enqueue", options, enqueueRules);
+  enqueue(value: Input, options?: EnqueueOptions & WriteOptions): Promise<string>;
+  async enqueue(value: Input, options: EnqueueOptions & WriteOptions = {}, third?: unknown): Promise<string> {
+    refuseLateFence("enqueue", third);
+    const { delayMs, signal, timeoutMs, metadata, fence } = checkKnownOptions("enqueue", options, enqueueRules);
     const adding = this.#adding(value, { delayMs });
     await this.#client.kv.txn({ success: [adding.op] }, { signal, timeoutMs, metadata, fence });
     return adding.id;
   }
 
   /** Starts a worker, which calls `handler` for each job. The job is done when that returns, and is retried when it throws. */
-  work(handler: (job: Job<T>) => unknown, options: WorkOptions<T> = {}): Worker {
+  work(handler: (job: Job<T>) => unknown, options?: WorkOptions<T>): Worker;
+  work(handler: (job: Job<T>) => unknown, options: WorkOptions<T> = {}, third?: unknown): Worker {
+    refuseLateFence("work", third);
     return startWorker({ client: this.#client, layout: this.#layout, entries: this.#entries }, handler, options);
   }
 
   /** Counts the jobs by their state. */
   async counts(options: CallOptions = {}): Promise<JobCounts> {
     const layout = this.#layout;
-    const { signal, timeoutMs, metadata } = checkOptions("counts", options, callRules);
+    const { signal, timeoutMs, metadata } = checkKnownOptions("counts", options, callRules);
     const due = layout.key("delayed", nameAt(wallTimeMs(this.#client.clock) + 1));
     const reads = [
       ...(["ready", "delayed", "running", "dead"] as const).map((directory) =>
@@ -107,7 +117,9 @@ export class JobQueue<T, Input = T> {
 
   /** The jobs that were given up, in the order in which they were enqueued. */
   deadLetters(options: CallOptions = {}): Loop<DeadLetter<T>> {
-    return loopCall(this.#client.clock, checkOptions("deadLetters", options, callRules), (call) => this.#dead(call));
+    return loopCall(this.#client.clock, checkKnownOptions("deadLetters", options, callRules), (call) =>
+      this.#dead(call),
+    );
   }
 
   /** Enqueues a dead letter again, with all its retries. Resolves with false if there is none with this id. */
@@ -135,7 +147,7 @@ export class JobQueue<T, Input = T> {
 
   async #endDeadLetter(method: string, id: string, next: Op, options: WriteOptions): Promise<boolean> {
     const key = this.#layout.key("dead", check("the id", id, is.string));
-    const { signal, timeoutMs, metadata, fence } = checkOptions(method, options, writeRules);
+    const { signal, timeoutMs, metadata, fence } = checkKnownOptions(method, options, writeRules);
     const txn = { compare: [compare.version(key, ">", 0)], success: [op.delete(key), next] };
     return (await this.#client.kv.txn(txn, { signal, timeoutMs, metadata, fence })).succeeded;
   }

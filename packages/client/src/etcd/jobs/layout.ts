@@ -1,10 +1,10 @@
 /**
- * The keys of a queue of jobs, under `NAME/`:
+ * The keys of a queue of jobs, under `NAME/.queue/`:
  *
  *     data/ID          the job's value, which is written once
  *     ready/ID         the ticket of a job that may start at once
  *     delayed/TIME-ID  the ticket of a job that may start at TIME
- *     running/TICKET   the claim of a worker, under its lease
+ *     running/TICKET   the claim of a worker, under its lease, with a value that no other claim has
  *     dead/ID          why a job was given up
  *
  * An id begins with a time too, so the names of tickets sort in the order in which their jobs start. A ticket stays while its job
@@ -25,6 +25,8 @@ export interface Ticket {
 export interface Past {
   readonly attempts: number;
   readonly failures: number;
+  /** The attempts whose workers died or lost their lease. One that a worker gave back when it closed is neither of the two. */
+  readonly losses: number;
   readonly error: string;
 }
 
@@ -36,15 +38,21 @@ const systemTime: () => number = Date.now;
 /** The time of the last id. The clients of a process share their clock, so their jobs are in order too. */
 const lastTimes: WeakMap<ClientClock, number> = new WeakMap();
 
+/** No name has this part, so the keys of one queue are never among those of another, such as `mail` and `mail/dead`. */
+const marker = ".queue";
+
 export class Layout {
-  readonly prefix: string;
+  readonly name: string;
+  readonly #prefix: string;
 
   constructor(name: string) {
-    this.prefix = name.endsWith("/") ? name : `${name}/`;
+    if (name.split("/").includes(marker)) throw new TypeError(`the name of a queue must not have the part "${marker}"`);
+    this.name = name;
+    this.#prefix = `${name.endsWith("/") ? name : `${name}/`}${marker}/`;
   }
 
   key(directory: Directory, name = ""): string {
-    return `${this.prefix}${directory}/${name}`;
+    return `${this.#prefix}${directory}/${name}`;
   }
 
   nameOf(directory: Directory, key: Uint8Array): string {
@@ -53,7 +61,7 @@ export class Layout {
 
   /** The key above all of the directory. */
   end(directory: Directory): string {
-    return `${this.prefix}${directory}0`;
+    return `${this.#prefix}${directory}0`;
   }
 }
 
@@ -86,13 +94,23 @@ export function idOf({ lane, name }: Ticket): string {
   return lane === "ready" ? name : name.slice(timeLength + 1);
 }
 
-/** A new job's ticket is empty. */
-export function pastOf(value: Uint8Array): Past {
+/** A new job's ticket is empty. `version` is the one that the key got with this value, and each claim since has added one to it. */
+export function pastOf(value: Uint8Array): Past & { readonly version: number } {
+  const { attempts, failures, losses, error, version } = fieldsOf(value);
+  return {
+    attempts: Number(attempts) || 0,
+    failures: Number(failures) || 0,
+    losses: Number(losses) || 0,
+    error: String(error ?? ""),
+    version: Number(version) || 1,
+  };
+}
+
+function fieldsOf(value: Uint8Array): Readonly<Record<string, unknown>> {
   try {
-    const { attempts, failures, error } = JSON.parse(toText(value)) as Partial<Past>;
-    return { attempts: Number(attempts) || 0, failures: Number(failures) || 0, error: String(error ?? "") };
+    return Object(JSON.parse(toText(value)));
   } catch {
-    return { attempts: 0, failures: 0, error: "" };
+    return {};
   }
 }
 

@@ -7,20 +7,20 @@ import { Bounds, bounded } from "../../bounds.js";
 import type { CallOptions } from "../../caller.js";
 import type { EtcdClient } from "../../client.js";
 import { ConcurrencyError } from "../../concurrency/errors.js";
-import { fenceOf } from "../../fence.js";
+import { endOf, fenceOf } from "../../fence.js";
 import { foreign } from "../../foreign-options.js";
-import { type Compare, type Op, op } from "../../ops.js";
-import { callRules, check, checkOptions, is, type Rule, type Rules } from "../../options.js";
+import { type Compare, fenceRules, type Op, op } from "../../ops.js";
+import { callRules, check, checkKnownOptions, is, type Rule, type Rules } from "../../options.js";
 import { aborted, backOff, isRateLimited, persistently } from "../../persist.js";
 import { isTransient } from "../../retry.js";
 import { sharedMetadata } from "../../whole-call.js";
 import type { Entries } from "../entries.js";
 import { holdRules, isLeaseLost } from "../held.js";
 import { holdLease, type Lease } from "../lease.js";
-import { type LeaseHandle, leaseHandle, timeoutOf, waitAtMost } from "../release.js";
+import { type LeaseHandle, leaseHandle, waitAtMost } from "../release.js";
 import { Backlog } from "./backlog.js";
-import { type Claim, claimFirst, claimOf, endClaim } from "./claims.js";
-import { delayedTicket, idOf, type Layout, type Past } from "./layout.js";
+import { type Claim, claimFirst, claimLost, claimOf, endClaim, giveBack, isClaimed } from "./claims.js";
+import { delayedTicket, idOf, type Layout, newId, type Past } from "./layout.js";
 
 /** One attempt at a job. Passed as the options of a write, it fences that write, as a lock does. */
 export interface Job<T> {
@@ -29,7 +29,7 @@ export interface Job<T> {
   readonly value: T;
   /** The number of this attempt, from 1. */
   readonly attempt: number;
-  /** Aborted when another worker may get the job: this one has lost its lease, or its `close` has timed out. */
+  /** Aborted when another worker may get the job: this one has lost its lease or its claim, or its `close` has timed out. */
   readonly signal: AbortSignal;
   /** A condition that holds while no other worker can have the job. */
   readonly fence: Compare;
@@ -49,6 +49,8 @@ export interface WorkOptions<T = unknown> extends Pick<CallOptions, "metadata"> 
   readonly onError?: ((error: unknown, job?: Job<T>) => void) | undefined;
   /** Closes the worker. */
   readonly signal?: CallOptions["signal"];
+  /** The worker takes jobs only while this holds, and then closes. A lock or a term can be passed in the place of the options. */
+  readonly fence?: Compare | undefined;
 }
 
 /** A worker that is running; made by `JobQueue.work`. It keeps the process alive until it is closed. */
@@ -62,7 +64,7 @@ export interface Worker extends AsyncDisposable {
 
 const defaultBackoffMs = [1_000, 5_000, 30_000, 120_000];
 const defaultCloseMs = 30_000;
-/** The time for revoking the lease, which would otherwise expire. */
+/** The time for giving jobs back and revoking the lease, which would otherwise expire. */
 const releaseMs = 1_000;
 /** A job is given up when this many workers were lost while they ran it, because it may be what ends them. */
 const lossesMax = 10;
@@ -81,12 +83,14 @@ export const pauseRule: Rule = {
 const workRules: Rules = {
   ...holdRules,
   ...callRules,
+  ...fenceRules,
   ...foreign(
     "attempts retries retryLimit maxAttempts maxRetries backoff backoffSchedule retryDelay",
     'use "backoffMs", an array with the pause before each retry',
   ),
   ...foreign("lockDuration visibilityTimeout", 'use "ttl", in seconds'),
   ...foreign("limit parallel batchSize prefetch", 'use "concurrency"'),
+  lease: 'it has a lease of its own, whose seconds are "ttl"',
   timeoutMs: "to limit a job, use AbortSignal.timeout in its handler",
   ttl: is.positive,
   concurrency: is.positive,
@@ -96,6 +100,7 @@ const workRules: Rules = {
   },
   onError: is.function,
 };
+const closeRules: Rules = { timeoutMs: is.number };
 
 export interface WorkerParts<T> {
   readonly client: EtcdClient;
@@ -128,9 +133,13 @@ class QueueWorker<T> implements Worker {
   #onJobEnded: () => void = () => {};
   #lastRefusal = "";
   #loop: Promise<void> = Promise.resolve();
+  /** Set when `close` has stopped waiting for jobs. */
+  #leaving: Promise<void> | undefined;
+  /** The jobs that `close` gives back. */
+  readonly #unfinished: Claim[] = [];
 
   constructor(parts: WorkerParts<T>, handler: (job: Job<T>) => unknown, given: WorkOptions<T>) {
-    const options = checkOptions("work", given, workRules);
+    const options = checkKnownOptions("work", given, workRules);
     this.#parts = parts;
     this.#handler = check("the handler of work", handler, is.function);
     this.#options = { ...options, metadata: sharedMetadata(options.metadata) };
@@ -140,32 +149,51 @@ class QueueWorker<T> implements Worker {
 
   start(): void {
     const { scope, closing } = this.#parts.client;
-    for (const signal of [scope, closing]) if (signal !== undefined) setMaxListeners(0, signal);
+    const fenceEnded = this.#options.fence ? endOf(this.#options.fence) : undefined;
+    for (const signal of [scope, closing, fenceEnded]) if (signal !== undefined) setMaxListeners(0, signal);
     this.#loop = this.#takeJobs();
     const closeOn = (signal: CallOptions["signal"], timeoutMs?: number): void =>
       signal && this.#taking.endWith(signal, () => void this.close({ timeoutMs }));
     closeOn(this.#options.signal);
+    closeOn(fenceEnded);
     closeOn(scope, 0);
     closeOn(closing, 0);
   }
 
-  async close(options?: { readonly timeoutMs?: number | undefined }): Promise<void> {
-    const timeoutMs = timeoutOf("close", options) ?? defaultCloseMs;
+  async close(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
+    // `process.on("SIGTERM", close)` passes the name of the signal.
+    const { timeoutMs = defaultCloseMs } =
+      typeof options === "string" ? {} : checkKnownOptions("close", options, closeRules);
     this.#taking.end();
     const finished = this.#loop.then(() => Promise.all([...this.#running.values()].map(({ done }) => done)));
     await waitAtMost(this.#parts.client.clock, finished, { timeoutMs });
+    this.#leaving ??= this.#leave();
+    await this.#leaving;
+  }
+
+  /** Gives the jobs back before it revokes the lease, because a claim that ends with its lease counts as a loss. */
+  async #leave(): Promise<void> {
+    const { client, layout } = this.#parts;
+    const deadline = client.clock.now() + releaseMs;
+    const left = (): { readonly timeoutMs: number } => ({ timeoutMs: Math.max(1, deadline - client.clock.now()) });
     this.#taking.close();
-    for (const { held } of this.#running.values())
+    for (const [claim, { held }] of this.#running) {
+      if (!held.signal.aborted) this.#unfinished.push(claim);
       held.end(new ConcurrencyError("ownershipLost", "the worker was closed"));
-    await this.#lease?.release({ timeoutMs: releaseMs });
+    }
+    // A claim may be on its way.
+    await waitAtMost(client.clock, this.#loop, left());
+    const call = { ...left(), metadata: this.#options.metadata, idempotent: true };
+    await Promise.allSettled(this.#unfinished.map((claim) => client.kv.txn(giveBack(layout, claim), call)));
+    await waitAtMost(client.clock, Promise.resolve(this.#lease?.release({ timeoutMs: releaseMs })), left());
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  get [leaseHandle](): LeaseHandle | undefined {
-    return handleIn(this.#lease);
+  get [leaseHandle](): LeaseHandle | null {
+    return handleIn(this.#lease) ?? null;
   }
 
   /** Runs until the worker is closed. Never rejects. */
@@ -189,6 +217,7 @@ class QueueWorker<T> implements Worker {
         failures = 0;
       } catch (error) {
         if (signal.aborted || client.closing.aborted) return;
+        if (error instanceof ConcurrencyError && error.reason === "ownershipLost") return void this.close();
         if (isLeaseLost(error)) handleIn(this.#lease)?.revoked();
         else this.#reportRefusal(error);
         // A claim may have been applied all the same, which the next read shows.
@@ -219,13 +248,16 @@ class QueueWorker<T> implements Worker {
       return client.sleep(client.clock.random() * wakeJitterMs, call.signal);
     }
     // A `close` waits for this claim and its job. Giving the claim up would count as the loss of a worker.
-    const claiming = { ...call, signal: lease.signal };
-    const response = await client.kv.txn(claimFirst(layout, candidates, lease.id), claiming).catch((error: unknown) => {
-      if (!isEtcdError(error) || error.reason !== "tooManyOps" || candidates.length === 1) throw error;
-      this.#candidatesMax = this.#candidateCount = Math.ceil(candidates.length / 2);
-    });
+    const claiming = { ...call, signal: lease.signal, fence: this.#options.fence };
+    const token = newId(client.clock);
+    const response = await client.kv
+      .txn(claimFirst(layout, candidates, lease.id, token), claiming)
+      .catch((error: unknown) => {
+        if (!isEtcdError(error) || error.reason !== "tooManyOps" || candidates.length === 1) throw error;
+        this.#candidatesMax = this.#candidateCount = Math.ceil(candidates.length / 2);
+      });
     if (response === undefined) return;
-    const taken = claimOf(response, candidates);
+    const taken = claimOf(response, candidates, token);
     this.#backlog.drop(taken === undefined ? candidates.length : taken.index + 1);
     // About as many jobs will be taken by others before the next claim as were before this one.
     const wanted =
@@ -233,6 +265,10 @@ class QueueWorker<T> implements Worker {
     this.#candidateCount = Math.min(wanted, this.#candidatesMax);
     // The response may have waited in a socket while this process was paused.
     if (taken === undefined || !lease.isHeld()) return;
+    if (this.#leaving !== undefined) return void this.#unfinished.push(taken.claim);
+    // After a restore, this worker can get a job that it is still running.
+    for (const [{ ticket }, { held }] of this.#running)
+      if (ticket.name === taken.claim.ticket.name) held.end(claimLostError());
     const held = new Bounds(client.clock, { signal: lease.signal });
     const done = this.#run(taken.claim, held, lease).finally(() => {
       held.close();
@@ -246,11 +282,18 @@ class QueueWorker<T> implements Worker {
   async #run(claim: Claim, held: Bounds, lease: Lease): Promise<void> {
     const { client, layout } = this.#parts;
     const { signal } = held;
+    const { metadata } = this.#options;
+    const watching = new Bounds(client.clock, { signal });
+    claimLost(client, layout, claim, { signal: watching.signal, metadata }).then(
+      () => watching.signal.aborted || held.end(claimLostError()),
+      () => {},
+    );
     const next = await this.#attempt(claim, held, lease);
+    watching.end();
     // A handler may return early because of its signal, so the job does not count as done then.
     if (next === undefined || signal.aborted) return;
     const end = (): Promise<unknown> =>
-      client.kv.txn(endClaim(layout, claim, next), { signal, metadata: this.#options.metadata, idempotent: true });
+      client.kv.txn(endClaim(layout, claim, next), { signal, metadata, idempotent: true });
     await persistently(client, signal, end, (error) => {
       if (!signal.aborted && !client.closing.aborted) this.#reportRefusal(error);
       return true;
@@ -258,12 +301,13 @@ class QueueWorker<T> implements Worker {
   }
 
   /** Resolves with what becomes of the job, or with undefined if this worker has lost it. */
-  async #attempt({ ticket, revision, data, past }: Claim, held: Bounds, lease: Lease): Promise<Op | undefined> {
+  async #attempt(claim: Claim, held: Bounds, lease: Lease): Promise<Op | undefined> {
+    const { ticket, data, past } = claim;
     const { client, layout, entries } = this.#parts;
     const [id, { signal }] = [idOf(ticket), held];
     const giveUp = (record: Past): Op => op.put(layout.key("dead", id), JSON.stringify(record));
     let job: Job<T> | undefined;
-    if (past.attempts - past.failures >= lossesMax) {
+    if (past.losses >= lossesMax) {
       const error = `${lossesMax} workers were lost while they ran the job`;
       this.#report(new Error(`${error} ${id}`));
       return giveUp({ ...past, error });
@@ -272,9 +316,14 @@ class QueueWorker<T> implements Worker {
       const entry = await entries.read(data, { signal, timeoutMs: client.timeoutMs });
       if (entry === undefined)
         throw new Error(`the value of the job is missing from ${JSON.stringify(layout.key("data", id))}`);
-      const origin = { client: client.kv, clusterId: undefined, onFailed: (error: Error) => held.end(error) };
-      const fence = fenceOf({ key: layout.key("running", ticket.name), revision }, origin);
-      const isHeld = (): boolean => lease.isHeld() && !signal.aborted;
+      const origin = {
+        client: client.kv,
+        clusterId: undefined,
+        ended: signal,
+        onFailed: (error: Error) => held.end(error),
+      };
+      const fence = fenceOf(isClaimed(layout, claim), origin);
+      const isHeld = (): boolean => lease.isHeld() && !signal.aborted && this.#running.has(claim);
       job = {
         id,
         value: entry.value,
@@ -289,7 +338,7 @@ class QueueWorker<T> implements Worker {
     } catch (error) {
       if (signal.aborted) return undefined;
       this.#report(error, job);
-      const record = { attempts: past.attempts + 1, failures: past.failures + 1, error: messageOf(error) };
+      const record = { ...past, attempts: past.attempts + 1, failures: past.failures + 1, error: messageOf(error) };
       const pauseMs = (this.#options.backoffMs ?? defaultBackoffMs)[past.failures];
       if (pauseMs === undefined) return giveUp(record);
       // The name must differ from that of the ticket that is deleted in the same transaction.
@@ -307,11 +356,15 @@ class QueueWorker<T> implements Worker {
   }
 
   #report(error: unknown, job?: Job<T>): void {
-    const where = `${job === undefined ? "a worker" : `job ${job.id}`} of ${JSON.stringify(this.#parts.layout.prefix)}`;
+    const where = `${job === undefined ? "a worker" : `job ${job.id}`} of ${JSON.stringify(this.#parts.layout.name)}`;
     const warn = (cause: unknown): void => process.emitWarning(`${where}: ${messageOf(cause)}`, "EtcdQueueWarning");
     const { onError = warn } = this.#options;
     (async () => onError(error, job))().catch(warn);
   }
+}
+
+function claimLostError(): ConcurrencyError {
+  return new ConcurrencyError("ownershipLost", "the claim of the job is gone");
 }
 
 function handleIn(lease: Lease | undefined): LeaseHandle | undefined {
