@@ -3,7 +3,7 @@
  * a `TypeError` that names our form and never shows the value.
  */
 
-import { type Advice, howToFence, is, isEntry, isFencing, isLock, type Rules } from "./options.js";
+import { type Advice, howToFence, is, isByteArray, isEntry, isFencing, isLock, type Rules } from "./options.js";
 
 /**
  * Rules that refuse the names, which are separated by spaces. A name passes if one of the options in `unless` is given too, or if
@@ -36,6 +36,7 @@ function asksForSomething(name: string, value: unknown): boolean {
   if (/order|sort|dir/i.test(name) && typeof value === "string" && /^(asc(end(ing)?)?|key|none)$/i.test(value))
     return false;
   if (name === "ascending" || name === "ScanIndexForward") return value === false;
+  if (isByteArray(value) && name === "rangeEnd") return value.length > 0;
   if (name === "overwrite" || name === "upsert") return value === false;
   // A text such as "1.2.0" is the program's own version.
   if (name === "version") return /^\d+$/.test(String(value));
