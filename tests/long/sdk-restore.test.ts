@@ -35,8 +35,6 @@ test("a mutex and a lease are lost, and an announcement has its latest value aga
   server = await startEtcd({ dataDir: copy, clientUrl });
   // The revision overtakes the old one.
   for (let i = 0; i < 10; i++) await server.client.keyspace("other/").put("a", "b");
-  // This write is in the new history, and must not hide the loss of the one before.
-  await keys.put("later", "v", { lease: lease.id });
 
   await expect.poll(() => lease.signal.reason?.message).toContain("the cluster was restored");
   await expect.poll(async () => (await keys.get("here")).value).toBe("draining");

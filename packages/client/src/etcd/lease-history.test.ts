@@ -36,3 +36,24 @@ it.each([
   await renew(later);
   expect([held.isHeld(), held.signal.reason?.reason]).toEqual([isHeld, isHeld ? undefined : "leaseNotFound"]);
 });
+
+it("a lease is lost although a write after the restore is in the history", async () => {
+  const server = new ScriptedServer();
+  server.unary(lease.leaseGrant, { id: 1n, ttl: 30 });
+  server.unary(kv.put, { header: header(50) }, { header: header(60) });
+  server.unary(kv.range, found(60));
+  const streams = server.stream(lease.leaseKeepAlive);
+  const settled = async (promise) => (await Promise.all([promise, server.clock.advance(1)]))[0];
+  const etcd = new Etcd(server.client);
+  const held = await settled(etcd.lease({ ttl: 30 }));
+  await settled(etcd.keyspace("").put("a", "v", held));
+  await server.clock.advance(10_000);
+  streams.at(-1).end({ code: 14, message: "gone" });
+  await server.clock.advance(1);
+  await settled(etcd.keyspace("").put("b", "v", held));
+  await server.clock.advance(1_000);
+  expect(held.isHeld()).toBe(true);
+  streams.at(-1).send({ header: header(70), id: 1n, ttl: 30 });
+  await server.clock.advance(1);
+  expect(held.signal.reason?.message).toContain("the cluster was restored");
+});

@@ -2,6 +2,7 @@
 
 import type { TxnResponse } from "@etcd-ts/api/etcdserverpb";
 import type { KeyValue } from "@etcd-ts/api/mvccpb";
+import { Bounds } from "../../bounds.js";
 import type { EtcdClient } from "../../client.js";
 import { waitForDeletion } from "../../concurrency/deletion.js";
 import { readPairs } from "../../concurrency/queue.js";
@@ -100,17 +101,39 @@ export function isClaimed(layout: Layout, { ticket, token }: Claim): Compare {
 }
 
 /**
- * Resolves when the claim is gone or another's, which a restore or a deletion can cause while the lease lives. Rejects only when the
- * signal is aborted or the client is closed.
+ * Calls `onLost` when the claim is gone or another's, which a restore or a deletion can cause while the lease lives. Returns a
+ * function that stops the watch.
  */
-export async function claimLost(client: EtcdClient, layout: Layout, claim: Claim, call: LoopCall): Promise<void> {
+export function watchClaim(
+  client: EtcdClient,
+  layout: Layout,
+  claim: Claim,
+  call: LoopCall,
+  onLost: () => void,
+): () => void {
+  let watching: Bounds | undefined;
+  const timer = client.clock.setTimer(unwatchedMs, () => {
+    watching = new Bounds(client.clock, { signal: call.signal });
+    const { signal } = watching;
+    claimLost(client, layout, claim, { ...call, signal }).then(
+      () => signal.aborted || onLost(),
+      () => {},
+    );
+  });
+  return () => {
+    timer.cancel();
+    watching?.end();
+  };
+}
+
+/** Rejects only when the signal is aborted or the client is closed. */
+async function claimLost(client: EtcdClient, layout: Layout, claim: Claim, call: LoopCall): Promise<void> {
   const key = layout.key("running", claim.ticket.name);
   const isLost = async (): Promise<boolean> => {
     const { header, kvs } = await client.kv.get(key, call);
     if (kvs[0] === undefined || toText(kvs[0].value) !== claim.token) return true;
     return (await waitForDeletion(client, [key], header, call)) === "deleted";
   };
-  await client.sleep(unwatchedMs, call.signal);
   do throwIfOver(client, call.signal);
   while (!(await persistently(client, call.signal, isLost, () => true)));
 }

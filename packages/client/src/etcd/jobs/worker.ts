@@ -19,7 +19,7 @@ import { holdRules, isLeaseLost } from "../held.js";
 import { holdLease, type Lease } from "../lease.js";
 import { type LeaseHandle, leaseHandle, waitAtMost } from "../release.js";
 import { Backlog } from "./backlog.js";
-import { type Claim, claimFirst, claimLost, claimOf, endClaim, giveBack, isClaimed } from "./claims.js";
+import { type Claim, claimFirst, claimOf, endClaim, giveBack, isClaimed, watchClaim } from "./claims.js";
 import { delayedTicket, idOf, type Layout, newId, type Past } from "./layout.js";
 
 /** One attempt at a job. Passed as the options of a write, it fences that write, as a lock does. */
@@ -283,13 +283,9 @@ class QueueWorker<T> implements Worker {
     const { client, layout } = this.#parts;
     const { signal } = held;
     const { metadata } = this.#options;
-    const watching = new Bounds(client.clock, { signal });
-    claimLost(client, layout, claim, { signal: watching.signal, metadata }).then(
-      () => watching.signal.aborted || held.end(claimLostError()),
-      () => {},
-    );
+    const stopWatching = watchClaim(client, layout, claim, { signal, metadata }, () => held.end(claimLostError()));
     const next = await this.#attempt(claim, held, lease);
-    watching.end();
+    stopWatching();
     // A handler may return early because of its signal, so the job does not count as done then.
     if (next === undefined || signal.aborted) return;
     const end = (): Promise<unknown> =>
