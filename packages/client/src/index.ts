@@ -15,7 +15,7 @@ export { type Isolation, type StmOptions, stm, type Transaction } from "./concur
 export { CompactedError, isCompactedError, UnreachableError } from "./errors.js";
 export type { Announcement, AnnounceOptions } from "./etcd/announcement.js";
 export { bytes, type Codec, InvalidValueError, json, text } from "./etcd/codec.js";
-export type { Counter, CounterOptions } from "./etcd/counter.js";
+export type { Counter, CounterOptions, IncrementOptions } from "./etcd/counter.js";
 export { InvalidCursorError } from "./etcd/cursor.js";
 export type { Change, Entry, ListedKey } from "./etcd/entries.js";
 export { connect, Etcd } from "./etcd/etcd.js";

@@ -6,7 +6,7 @@ import type { CallOptions } from "../caller.js";
 import type { EtcdClient } from "../client.js";
 import { ConcurrencyError } from "../concurrency/errors.js";
 import type { WriteOptions } from "../fence.js";
-import { refuseSecondArgument } from "../foreign-options.js";
+import { refuseLateFence, refuseSecondArgument } from "../foreign-options.js";
 import type { Loop } from "../leavable.js";
 import { type CheckedOp, type Compare, compare, type ExpiringOp, type Op, op } from "../ops.js";
 import { check, checkOptions, is } from "../options.js";
@@ -173,7 +173,9 @@ export class Keyspace<T, Input = T> {
     key: string,
     value: Input,
     options: ExpiryOptions & { readonly ifRevision?: number } = {},
+    fourth?: unknown,
   ): Promise<Entry<T> | undefined> {
+    refuseLateFence("put", fourth);
     const checked = checkExpiry("put", options, rulesOf.put);
     const name = check("the key", key, is.name);
     refuseAnnounced(this.#client, this.#entries.fullKey(name), checked.lease ?? 0n);
@@ -200,7 +202,9 @@ export class Keyspace<T, Input = T> {
     key: string,
     change: (value: T | undefined) => Input | undefined | Promise<Input | undefined>,
     options: ExpiryOptions = {},
+    fourth?: unknown,
   ): Promise<Entry<T> | undefined> {
+    refuseLateFence("update", fourth);
     check("the callback of update", change, is.function);
     const { ttl, lease: given, fence, ...wait } = checkExpiry("update", options, rulesOf.update);
     const short = check("the key", key, is.name);
@@ -244,10 +248,14 @@ export class Keyspace<T, Input = T> {
    */
   delete(key: string, options: WriteOptions & { readonly ifRevision: number }): Promise<boolean>;
   delete(key: string, options?: WriteOptions & Unconditional): Promise<boolean>;
-  async delete(key: string, options: WriteOptions & { readonly ifRevision?: number } = {}): Promise<boolean> {
+  async delete(
+    key: string,
+    options: WriteOptions & { readonly ifRevision?: number } = {},
+    third?: unknown,
+  ): Promise<boolean> {
+    refuseLateFence("delete", third);
     const { ifRevision, ...call } = checkOptions("delete", options, rulesOf.delete);
     if (ifRevision === undefined) return (await this.#client.kv.delete(this.#entries.fullKey(key), call)).deleted > 0;
-    checkOptions("delete with ifRevision", call, rulesOf.deleteIfRevision);
     const txn = { compare: [this.compare.revision(key, ifRevision)], success: [this.op.delete(key)] };
     const { succeeded } = await this.#client.kv.txn(txn, call);
     return succeeded && ifRevision !== 0;

@@ -29,7 +29,6 @@ import {
 
 const inCommit = 'make it a condition in "if" of commit';
 const asCondition = 'use compare.revision(key, revision) in "if" of commit';
-const oneKeyOnly = "a condition applies to one key";
 const notInUpdate = 'update compares the revision that it has read; use put with "ifRevision"';
 const byKey = 'entries are sorted by key; for descending order, use "reverse: true"';
 const wholeHistory = "it yields all changes, oldest first";
@@ -110,7 +109,7 @@ const noRevision = (advice: string): Advice => exceptFor([isLock], whenSet(advic
 
 type Method =
   | ("keyspace" | "get" | "getMany" | "count" | "list" | "page" | "remainingTtl" | "history")
-  | ("put" | "update" | "delete" | "deleteIfRevision" | "opPut" | "opDelete")
+  | ("put" | "update" | "delete" | "opPut" | "opDelete")
   | ("watch" | "watchKey" | "follow");
 
 export const rulesOf: Readonly<Record<Method, Rules>> = {
@@ -152,7 +151,6 @@ export const rulesOf: Readonly<Record<Method, Rules>> = {
     revision: exceptFor([isLock], notInUpdate),
   },
   delete: { ...callRules, ...conditional, ...noRange("use deleteAll({ prefix })") },
-  deleteIfRevision: { prefix: oneKeyOnly, fromKey: oneKeyOnly, rangeEnd: oneKeyOnly },
   opPut: { ...expiry, ...operation, ...noKeeping },
   opDelete: {
     ...operation,
