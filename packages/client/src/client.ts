@@ -132,9 +132,11 @@ const clientRules: Readonly<Record<keyof EtcdClientOptions | keyof TransportClie
 /** Options of clients such as ioredis, npm etcd3 and NATS. */
 const otherClientRules: Rules = {
   ...foreign("keyPrefix prefix", 'use "namespace"', ["namespace"]),
-  ...foreign("auth username password pass token", 'use "credentials: { username, password }" or "credentials: { token }"', [
-    "credentials",
-  ]),
+  ...foreign(
+    "auth username password pass token",
+    'use "credentials: { username, password }" or "credentials: { token }"',
+    ["credentials"],
+  ),
   ...foreign("ssl secure ca cert caFile certFile rootCertificate", 'use "tls: { ca, cert, key }"', ["tls"]),
   ...foreign("commandTimeout requestTimeout defaultCallOptions", 'use "timeoutMs"', ["timeoutMs"]),
   ...foreign("connectTimeout connectionTimeout", 'use "dialTimeoutMs"', ["dialTimeoutMs"]),

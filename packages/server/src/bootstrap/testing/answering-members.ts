@@ -7,7 +7,13 @@ import { memberEnv } from "./memory-member.js";
 export const urlOf = (id) => `http://m${id}:2380`;
 
 export function tableOf(voters, learners = []) {
-  const row = (id) => ({ id: BigInt(id), name: `m${id}`, peerUrls: [urlOf(id)], clientUrls: [], isLearner: learners.includes(id) });
+  const row = (id) => ({
+    id: BigInt(id),
+    name: `m${id}`,
+    peerUrls: [urlOf(id)],
+    clientUrls: [],
+    isLearner: learners.includes(id),
+  });
   return [...voters, ...learners].map(row);
 }
 
