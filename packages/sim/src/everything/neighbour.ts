@@ -105,10 +105,13 @@ class Neighbour {
   readonly #nodes: readonly Node[];
   /** What the founder at the dead member's address has last given as its reason to wait. */
   #reasonToWait = "";
+  /** Founders without data would wait beside the site's backups, so they get the store's flags only once they have a cluster. */
+  #hasStoreFlags: boolean;
 
   constructor(site: Site, random: SimRandom, plan: Plan) {
     this.#site = site;
     this.#plan = plan;
+    this.#hasStoreFlags = plan.sharesStore && plan.copy !== undefined;
     this.#bucket = site.bucket.forNeighbour();
     this.#cluster = new Cluster(site.world, random.split("neighbour"), site.options, {
       fabric: site.cluster.fabric,
@@ -145,7 +148,7 @@ class Neighbour {
       serving &&
       member?.membership.voters().length === size &&
       member.membership.members().every(({ peerUrls }) => nodes.some(({ peerUrl }) => peerUrls.includes(peerUrl)));
-    if (await site.until(deadlines.wholeMs, () => nodes.every(isApart))) return;
+    if (await site.until(deadlines.wholeMs, () => nodes.every(isApart))) return this.#addStoreFlags();
     // A replica gives no cluster name, so a founder that it lists cannot tell it from a survivor of its own cluster.
     const waitsForReplica = site.replicas.nodes.some(({ peerUrl }) => this.#reasonToWait.includes(peerUrl));
     if (!waitsForReplica) site.report("the neighbour does not form a cluster of its own");
@@ -158,6 +161,12 @@ class Neighbour {
       this.#cluster.crash(node, { losesPower: false, downMs: 0 });
     }
     this.#site.bucket.removeNeighbour();
+  }
+
+  #addStoreFlags(): void {
+    if (this.#hasStoreFlags || !this.#plan.sharesStore) return;
+    this.#hasStoreFlags = true;
+    for (const node of this.#nodes) this.#cluster.crash(node, { losesPower: false, downMs: 0 });
   }
 
   async #force(copy: VolumeCopy): Promise<void> {
@@ -173,7 +182,7 @@ class Neighbour {
 
   #launch(node: Node, running: Running, parts: LaunchParts): void {
     const site = this.#site;
-    const shared = Object.entries(site.flags).filter(([flag]) => this.#plan.sharesStore && flag.startsWith("backup-"));
+    const shared = Object.entries(site.flags).filter(([flag]) => this.#hasStoreFlags && flag.startsWith("backup-"));
     new MemberProcess(node, running).start({
       ...{ ...parts, loader: site.loader, bucket: this.#bucket },
       flags: Object.fromEntries(shared),
