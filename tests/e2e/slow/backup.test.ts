@@ -57,9 +57,9 @@ async function exactState() {
   return { ...(await stateOf(subject.client)), approximate: [] };
 }
 
-async function startEmpty(flags) {
+async function startEmpty() {
   await subject.wipe();
-  await subject.start(flags);
+  await subject.start();
 }
 
 function damage(path) {
@@ -265,11 +265,14 @@ describe("histories", () => {
     expect(await backUp({ newHistory: "refuse" }, learner)).toMatchObject({ file: undefined, revision: 3 });
   });
 
-  test("the schedule of a member that starts empty neither replaces nor expires what it had", async () => {
+  test("the schedule of a member that has started empty neither replaces nor expires what it had", async () => {
     await put("precious", "1");
     const good = await backUp();
     const files = namesIn(directory);
-    await startEmpty({ "backup-dir": directory, "backup-interval": "20ms", "backup-retention": "1ms" });
+    // A founder with the store's flags would wait, so it gets them at its second start.
+    await startEmpty();
+    await subject.stop();
+    await subject.start({ "backup-dir": directory, "backup-interval": "20ms", "backup-retention": "1ms" });
     await until("a second history", 20_000, async () => (await historiesIn(directory))[1]);
     // The history's origin is recorded after its first file. Until then a restore refuses to choose.
     await expect.poll(() => restored(undefined).catch(String)).toMatchObject({ revision: 2 });

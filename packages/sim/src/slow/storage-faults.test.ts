@@ -128,12 +128,16 @@ test("a follower that fails to switch to a snapshot stops, and has it after the 
   expect(await stopsUntilRecovered()).toBe(1);
 });
 
-test("a leader stops when the response to its snapshot says that it was removed", async () => {
-  const { scenario, leader, responses, fallBehind } = await start();
-  responses.set("/raft/snapshot", async () => ({ status: 403, headers: {}, body: new Uint8Array(0) }));
+test("a leader with a quorum goes on when the response to its snapshot says that it was removed", async () => {
+  const { scenario, leader, responses, fallBehind, write } = await start();
+  const refuse = vi.fn(async () => ({ status: 403, headers: {}, body: new Uint8Array(0) }));
+  const { running } = leader;
+  responses.set("/raft/snapshot", refuse);
   await fallBehind();
-  await scenario.until("it stops", 10_000, () => leader.running === undefined);
-  expect(leader.removed).toBe(true);
+  await scenario.run(10_000);
+  expect(refuse).toHaveBeenCalled();
+  expect(leader.running).toBe(running);
+  await write(1);
 });
 
 test("a repair goes on when a copy that has failed cannot be removed", async () => {

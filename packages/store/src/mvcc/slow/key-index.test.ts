@@ -34,6 +34,10 @@ function count(index: KeyIndex, lo: string, hi: string | undefined, revision: nu
   return runToEnd(index.countTask(lo, hi, revision, new Budget(Number.POSITIVE_INFINITY)));
 }
 
+function compact(index: KeyIndex, revision: number): void {
+  expect(index.dropHistory(revision, Number.POSITIVE_INFINITY, () => {})).toBe(false);
+}
+
 test("deleted keys do not count as keys until they are put again", () => {
   const index = new KeyIndex(2);
   const counts: number[] = [];
@@ -104,7 +108,7 @@ describe("the worked example", () => {
     [6, ["-", "-", "-", "-", "-", "-"], []],
   ])("compacted at %i", (revision, expected, rows) => {
     const index = worked();
-    expect(index.compact("", revision, 10)).toEqual({ next: undefined, kept: revision === 6 ? 0 : 1 });
+    compact(index, revision);
     expect(history(index)).toEqual(expected);
     expect(named(index)).toEqual(rows);
     expect(index.size).toBe(rows.length === 0 ? 0 : 1);
@@ -112,9 +116,9 @@ describe("the worked example", () => {
 
   test("compactions one after the other end where a single one does", () => {
     const index = worked();
-    for (const revision of [1, 2, 3, 4, 5]) index.compact("", revision, 10);
+    for (const revision of [1, 2, 3, 4, 5]) compact(index, revision);
     expect(named(index)).toEqual([5]);
-    index.compact("", 6, 10);
+    compact(index, 6);
     expect(index.slotOf("foo")).toBe(-1);
   });
 
@@ -143,7 +147,7 @@ test("of several revisions within one main the highest sub is read", () => {
   index.tombstone(slot, 3, 0);
   index.put("foo", 3, 1, 0);
   expect(history(index)).toEqual(["-", "2v1c2", "3v1c3", "3v1c3", "3v1c3", "3v1c3"]);
-  index.compact("", 3, 10);
+  compact(index, 3);
   expect([index.contains(slot, 3, 0), index.contains(slot, 3, 1)]).toEqual([true, true]);
   expect(index.isKept(slot, 3, 1, 3)).toBe(true);
 });
