@@ -94,6 +94,22 @@ describe(`safe writes with ${subject.name}`, () => {
     await session.close();
   });
 
+  it("a spread of a mutex or an election fences as that of a lock does", async () => {
+    const session = await Session.create(etcd.client, { ttl });
+    const [mutex, election] = [new Mutex(session, "spread/m"), new Election(session, "spread/e")];
+    await Promise.all([mutex.lock(), election.campaign("me")]);
+    const all = [{ ...mutex }, { ...election }].flatMap((held) => [
+      () => raw.put("s", "1", { ...held, ttl }),
+      () => raw.deleteAll({ ...held, prefix: "s" }),
+      () => etcd.queue("spread-jobs").enqueue("x", { ...held, delayMs: 5 }),
+    ]);
+    for (const write of all) await write();
+    // The signals are not aborted now, as after a pause.
+    await Promise.all([mutex.unlock(), election.resign()]);
+    for (const write of all) await expect(write()).rejects.toMatchObject({ reason: "ownershipLost" });
+    await session.close();
+  });
+
   it("a lock of another cluster is refused, and stays held", async () => {
     const second = await subject.start({ "initial-cluster-token": "another" });
     onTestFinished(() => second.close());

@@ -48,7 +48,7 @@ export const lockRevision: unique symbol = Symbol.for("etcd-ts.lockRevision");
 
 /**
  * The options that a lock stands for. Its `revision` says when it joined its queue, so a read at that revision would miss the
- * writes of the holders before it. The signal and the fence of a mutex are inherited, and a copy would lose them.
+ * writes of the holders before it. The signal and the fence are read by name, because they may be inherited.
  */
 function optionsOfLock(lock: Readonly<Record<string | symbol, unknown>>): object {
   const { signal, fence, revision, [lockRevision]: own = revision } = lock;

@@ -15,7 +15,7 @@ import { type Compare, compare, op } from "../ops.js";
 import { callRules, checkOptions } from "../options.js";
 import { persistently } from "../persist.js";
 import { ConcurrencyError } from "./errors.js";
-import { Ownership } from "./ownership.js";
+import { keepInSpread, Ownership } from "./ownership.js";
 import { type JoinedPlace, type Place, Queue } from "./queue.js";
 import type { LeaseHolder } from "./session.js";
 
@@ -51,6 +51,7 @@ export class Election {
     this.#prefix = this.#queue.prefix;
     this.#candidacy = leadership;
     if (leadership !== undefined) this.#ownership = new Ownership(this.#queue, leadership, undefined, undefined);
+    keepInSpread(this);
   }
 
   /** Returns the leadership that `campaign` has won, until it is resigned. */

@@ -10,7 +10,7 @@ import type { Bytes } from "../keys.js";
 import { type Compare, compare } from "../ops.js";
 import { callRules, checkOptions } from "../options.js";
 import { ConcurrencyError } from "./errors.js";
-import { Ownership } from "./ownership.js";
+import { keepInSpread, Ownership } from "./ownership.js";
 import { type AcquireOptions, Queue } from "./queue.js";
 import type { LeaseHolder } from "./session.js";
 
@@ -26,6 +26,7 @@ export class Mutex {
   constructor(session: LeaseHolder, name: Bytes) {
     this.#queue = new Queue(session, name);
     this.key = this.#queue.key;
+    keepInSpread(this);
   }
 
   /** Create revision of the key while the lock is held or waited for: grows with every owner, a fencing token. */

@@ -17,6 +17,19 @@ const refusedMsMax = 10_000;
 /** While its reads are refused, a holder watches for this long between two attempts. */
 const rereadMs = 1_000;
 
+/** Makes the members by which a write knows a lock the holder's own, because `{ ...holder, ttl }` drops inherited ones. */
+export function keepInSpread(holder: {
+  readonly signal: AbortSignal;
+  readonly fence: Compare;
+  isHeld(): boolean;
+}): void {
+  const inherited = Object.getPrototypeOf(holder);
+  for (const name of ["signal", "fence"]) {
+    Object.defineProperty(holder, name, { enumerable: true, get: () => Reflect.get(inherited, name, holder) });
+  }
+  holder.isHeld = holder.isHeld.bind(holder);
+}
+
 export class Ownership {
   readonly place: Place;
   /** After a restore, another holder can have the same revision, but never the same key. */
