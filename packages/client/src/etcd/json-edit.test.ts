@@ -190,7 +190,7 @@ const doubled = (object) => object.transform((o) => ({ ...o, twice: 2 * o.n }));
 const byId = z.array(item).transform((all) => all.toSorted((p, q) => p.id - q.id));
 const unique = z.array(s).transform((all) => [...new Set(all)]);
 const noted = z.array(z.object({ id: n, note: s.nullish().transform((note) => note ?? undefined) }));
-const lists = z.object({ open: z.array(item), done: z.array(item) });
+const lists = z.record(s, z.array(item.extend({ task: s })));
 const addHost = (c) => ({ ...c, hosts: [...c.hosts, "b"] });
 const addOne = (o) => ({ ...o, n: o.n + 1 });
 
@@ -230,7 +230,6 @@ it.each([
     '{"type":"tcp","port":80}',
   ],
   ["a caught object", item.catch({ id: 0, n: 0 }), '{"n":7,"x":0}', addOne, '{"n":1,"x":0,"id":0}'],
-  ["a caught array", z.array(n).catch([]), '["x"]', () => [1], "[1]"],
   ["a computed field", doubled(z.object({ n })), '{"n":1}', addOne, '{"n":2}'],
   ["a computed field of a strict object", doubled(z.strictObject({ n })), '{"n":1}', addOne, '{"n":2}'],
   ["the order of a record", z.record(s, n), '{"a":1,"b":2}', ({ a, b }) => ({ b, a }), '{"b":2,"a":1}'],
@@ -262,9 +261,9 @@ it.each([
   [
     "a copy in another array",
     lists,
-    '{"open":[{"id":1,"n":1,"x":1}],"done":[]}',
+    '{"open":[{"id":1,"n":1,"task":"mail","x":1}],"done":[]}',
     ({ open }) => ({ open: [], done: open.map(addOne) }),
-    '{"open":[],"done":[{"id":1,"n":2,"x":1}]}',
+    '{"open":[],"done":[{"id":1,"n":2,"task":"mail","x":1}]}',
   ],
   [
     "swapped copies",
@@ -304,4 +303,168 @@ it("items that were left alone keep their defaults in another variant", async ()
     version: 2,
   }));
   expect(stored).toBe('{"version":2,"all":[{"n":1}]}');
+});
+
+describe("stored data stays with its item", () => {
+  const of = (fields) => z.array(z.object(fields));
+  const bump = (all) => all.filter(({ id }) => id !== 1).map(addOne);
+  const kinds = of({ id: n, n, kind: z.enum(["http", "other"]).catch("other") });
+  const twoKinds = '[{"id":1,"n":0,"kind":"ftp"},{"id":2,"n":0,"kind":"grpc"}]';
+  const masked = of({ id: n, n, token: s.transform(() => "***") });
+  const sorted = (at) => of({ at, done: z.boolean() }).transform((all) => all.toSorted((p, q) => p.at - q.at));
+  const months = '[{"at":"2027-02-01","done":false,"x":2},{"at":"2027-01-01","done":false,"x":1}]';
+  const seconds = '[{"at":2,"done":false,"x":2},{"at":1,"done":false,"x":1}]';
+  const finish = inPlace((all) => Object.assign(all[0], { done: true }));
+  const jobs = z.record(s, of({ id: n, task: s.optional(), worker: s.optional() }));
+  const move =
+    (change) =>
+    ({ run }) => ({ run: [], wait: run.map(change) });
+  const ranks = of({ rank: n, user: s, score: n });
+  const board = '[{"rank":1,"user":"ada","score":9,"x":1},{"rank":2,"user":"bob","score":8,"x":2}]';
+  const renumber = (all) => all.map((each, at) => ({ ...each, rank: at + 1 }));
+  const hosts = of({ host: s, port: n, up: z.boolean() });
+  const three = (up) =>
+    `[{"host":"a","port":1,"up":true,"x":1},{"host":"a","port":2,"up":true,"x":2},{"host":"b","port":1,"up":${up},"x":3}]`;
+
+  it.each([
+    ["a caught value", kinds, twoKinds, bump, '[{"id":2,"n":1,"kind":"grpc"}]'],
+    [
+      "a masked text",
+      masked,
+      '[{"id":1,"n":0,"token":"a"},{"id":2,"n":0,"token":"b"}]',
+      bump,
+      '[{"id":2,"n":1,"token":"b"}]',
+    ],
+    [
+      "a multiplied number",
+      of({ id: n, n, t: ms }),
+      '[{"id":1,"n":0,"t":5},{"id":2,"n":0,"t":7}]',
+      bump,
+      '[{"id":2,"n":1,"t":7}]',
+    ],
+    [
+      "a long decimal",
+      undefined,
+      '[{"id":1,"n":0,"p":2.5},{"id":2,"n":0,"p":0.12345678901234567890123}]',
+      bump,
+      '[{"id":2,"n":1,"p":0.12345678901234567890123}]',
+    ],
+    [
+      "counted items without an id",
+      of({ n, t: ms }),
+      '[{"n":1,"t":5},{"n":2,"t":7}]',
+      (all) => all.map(addOne),
+      '[{"n":2,"t":5},{"n":3,"t":7}]',
+    ],
+    [
+      "a count that reaches another's",
+      of({ user: s, n }),
+      '[{"user":"a","n":1,"x":1},{"user":"b","n":2,"x":2}]',
+      (all) => all.map(addOne),
+      '[{"user":"a","n":2,"x":1},{"user":"b","n":3,"x":2}]',
+    ],
+    [
+      "a count beside a numeric id",
+      of({ userId: n, n }),
+      '[{"userId":1,"n":1,"x":1},{"userId":2,"n":2,"x":2}]',
+      (all) => all.map(addOne),
+      '[{"userId":1,"n":2,"x":1},{"userId":2,"n":3,"x":2}]',
+    ],
+    [
+      "a removal under a sort",
+      sorted(z.coerce.date()),
+      months,
+      inPlace((all) => all.shift()),
+      '[{"at":"2027-02-01","done":false,"x":2}]',
+    ],
+    [
+      "a change under a sort",
+      sorted(z.coerce.date()),
+      months,
+      finish,
+      '[{"at":"2027-01-01","done":true,"x":1},{"at":"2027-02-01","done":false,"x":2}]',
+    ],
+    [
+      "a moved copy with a cleared field",
+      jobs,
+      '{"run":[{"id":1,"worker":"w","x":1}],"wait":[]}',
+      move((each) => ({ ...each, worker: undefined })),
+      '{"run":[],"wait":[{"id":1,"x":1}]}',
+    ],
+    [
+      "a moved copy with an omitted field",
+      jobs,
+      '{"run":[{"id":1,"task":"t","worker":"w","x":1}],"wait":[]}',
+      move(({ id, task }) => ({ id, task })),
+      '{"run":[],"wait":[{"id":1,"task":"t","x":1}]}',
+    ],
+    [
+      "a moved copy with a masked text",
+      z.record(s, masked),
+      '{"run":[{"id":1,"n":0,"token":"a"}],"wait":[]}',
+      move(addOne),
+      '{"run":[],"wait":[{"id":1,"n":1,"token":"a"}]}',
+    ],
+    [
+      "an item that no single field identifies",
+      hosts,
+      three(true),
+      (all) => all.map((each) => (each.host === "b" ? { ...each, up: false } : each)),
+      three(false),
+    ],
+  ])("%s", async (_, schema, stored, change, expected) => {
+    expect(await updated(json(schema), stored, change)).toBe(expected);
+  });
+
+  it.each([
+    ["new item in place", kinds, twoKinds, (all) => all.with(0, { id: 3, n: 0, kind: "other" })],
+    ["new item in place", hosts, three(true), (all) => all.with(2, { host: "c", port: 1, up: true })],
+    [
+      "cannot be traced",
+      sorted(
+        z
+          .string()
+          .transform((at) => Number(at.slice(5, 7)))
+          .or(n),
+      ),
+      months,
+      finish,
+    ],
+    ["would not be read", sorted(ms), seconds, finish],
+    [
+      "may be new or a copy",
+      z.record(s, of({ id: n, name: s, on: z.boolean() })),
+      '{"users":[{"id":1,"name":"ada","on":true,"pw":"x"}],"groups":[]}',
+      () => ({ users: [], groups: [{ id: 1, name: "ops", on: true }] }),
+    ],
+    ["renamed", ranks, board, ([ada, bob]) => renumber([{ ...bob, score: 20 }, ada])],
+    [
+      "renamed",
+      ranks,
+      board,
+      ([ada]) =>
+        renumber([
+          { user: "eve", score: 20 },
+          { ...ada, score: 10 },
+        ]),
+    ],
+    [
+      "renamed",
+      of({ n }),
+      '[{"n":1,"x":1},{"n":2,"x":2},{"n":3,"x":3}]',
+      (all) => all.slice(1).map((each) => ({ n: each.n - 1 })),
+    ],
+    ["does not read what is stored", z.array(n).catch([]), '[1,"x"]', (all) => [...all, 3]],
+    [
+      "does not read what is stored",
+      z.object({ l: of({ id: n }).catch([]) }),
+      '{"l":[{"id":1},{"id":"x"}]}',
+      ({ l }) => ({ l: [...l, { id: 3 }] }),
+    ],
+    ["cannot be traced", z.array(n).catch([0]), '["x"]', (all) => [...all, 3]],
+    ["cannot be traced", of({ id: n }).catch([{ id: 0 }]), '[{"id":"x"}]', (all) => [...all, { id: 3 }]],
+    ["does not read what is stored", z.record(s, n).catch({}), '{"a":1,"b":"x"}', (all) => ({ ...all, c: 3 })],
+  ])("or the update is refused: %s, case %#", async (message, schema, stored, change) => {
+    await expect(updated(json(schema), stored, change)).rejects.toThrow(message);
+  });
 });

@@ -12,9 +12,9 @@ import { isSame, type Snapshot, snapshotOf } from "./snapshot.js";
 export interface Extra {
   /**
    * `add` writes a field that the schema has supplied. `replace` writes a value as it was read, and `convert` does so where that changes
-   * its type. `drop` removes a field that the callback has not seen, and `clear` such items. `order` keeps the stored order of fields.
+   * its type. `drop` removes a field that the callback has not seen. `order` keeps the stored order of fields.
    */
-  readonly kind: "add" | "replace" | "convert" | "drop" | "clear" | "order";
+  readonly kind: "add" | "replace" | "convert" | "drop" | "order";
   readonly path: Path;
 }
 
@@ -62,6 +62,11 @@ export class JsonEdit {
     const start = this.#document.indexOf(this.#source.text);
     const document = this.#document.slice(0, start) + text + this.#document.slice(start + this.#source.text.length);
     return { document, offered: this.#offered, origins: this.#placed, changed: this.#changed };
+  }
+
+  /** Whether the extra would make one stored item look like another, which a schema has put in its place. */
+  disguises({ kind, path }: Extra, draft: Draft): boolean {
+    return (kind === "replace" || kind === "convert") && this.#origins.isGuessed(draft.origins.get(idOf(path)));
   }
 
   #offer(kind: Extra["kind"], path: Path): boolean {
@@ -129,7 +134,9 @@ export class JsonEdit {
         // The callback has deleted the field, unless it has never seen it.
         if (old !== undefined) this.#changed.push(at);
         if (member === undefined || old !== undefined) return [];
-        return !/\d{16}/.test(member.value.text) && this.#offer("drop", at) ? [] : member.head + member.value.text;
+        // A field of an object that was read as empty cannot be there in another form.
+        const mayBeRead = object?.members.size !== 0 && !/\d{16}/.test(member.value.text);
+        return mayBeRead && this.#offer("drop", at) ? [] : member.head + member.value.text;
       }
       const origin = this.#origins.of(field) ?? old;
       const isSupplied = object?.source !== undefined && member === undefined && origin === old;
@@ -170,10 +177,7 @@ export class JsonEdit {
     if (array?.source !== undefined && isUnmoved && texts.every(isUntouched)) {
       return stored.map(({ head, value }) => head + value.text);
     }
-    const isReplaced = items.length > 0 && old.every(({ source }) => source === undefined);
-    if (unread.length > 0 && !(isReplaced && this.#offer("clear", path))) {
-      for (const [index, { value }] of unread) texts.splice(index, 0, value.text);
-    }
+    for (const [index, { value }] of unread) texts.splice(index, 0, value.text);
     return texts.map((text, index) => (stored[Math.min(index, stored.length - 1)]?.head ?? "") + text);
   }
 }

@@ -1,53 +1,60 @@
-/** Pairs the items of arrays: those that were read with those that are stored, and changed copies with their originals. */
+/** Pairs the items of an array that was read with those that are stored. */
 
 import type { Source } from "./json-source.js";
-import { digestOf, isSame, type Snapshot } from "./snapshot.js";
+import { tagOf } from "./json-value.js";
+import type { Snapshot } from "./snapshot.js";
 
-/** The stored item behind each item that was read. A schema may have sorted or filtered them. */
-export function storedItems(seen: readonly Snapshot[], stored: readonly Source[]): (Source | undefined)[] {
+export interface StoredItems {
+  /** The stored item behind each item that was read. */
+  readonly sources: readonly (Source | undefined)[];
+  /** Only their order pairs some of the items, which is wrong if the schema has sorted them. */
+  readonly isGuessed: boolean;
+}
+
+/** A schema may have sorted or filtered the items, so they are paired by the fields that it has at most converted. */
+export function storedItems(seen: readonly Snapshot[], stored: readonly Source[]): StoredItems {
   const fields = seen[0]?.kind === "leaf" ? [undefined] : [...(seen[0]?.members.keys() ?? [])];
-  const columns = fields
-    .map((field) => ({
-      read: seen.map((item) => leafText(field === undefined ? item : item.members.get(field))),
-      stored: stored.map((item) => storedText(field === undefined ? item : item.members.get(field)?.value)),
-    }))
-    .filter((column) => !column.read.includes(undefined) && positionsIn(column.stored, column.read) !== undefined);
+  const columns = fields.flatMap((field) => {
+    const parts = seen.map((item) => (field === undefined ? item : item.members.get(field)));
+    const sources = stored.map((item) => (field === undefined ? item : item.members.get(field)?.value));
+    const exact = { read: parts.map(leafText), stored: sources.map(storedText) };
+    if (exact.read.includes(undefined) && typeof parts[0]?.form !== "bigint") return [];
+    if (!exact.read.includes(undefined) && positionsIn(exact.stored, exact.read) !== undefined) return [exact];
+    const converted = {
+      read: parts.map((part) => plainText(part?.form)),
+      stored: sources.map((source) => source && plainText(convertedLike(parts[0] as Snapshot, source))),
+    };
+    return positionsIn(converted.stored, converted.read) === undefined ? [] : [converted];
+  });
   const rows = (side: "read" | "stored", items: readonly unknown[]): string[] =>
     items.map((_, index) => columns.map((column) => column[side][index]).join());
-  const positions = columns.length === 0 ? undefined : positionsIn(rows("stored", stored), rows("read", seen));
-  if (positions !== undefined) return positions.map((position) => stored[position]);
-  return seen.map((_, index) => (seen.length < stored.length ? undefined : stored[index]));
+  const storedRows = rows("stored", stored);
+  const positions = columns.length === 0 ? undefined : positionsIn(storedRows, rows("read", seen));
+  if (positions === undefined) {
+    const sources = seen.map((_, index) => (seen.length < stored.length ? undefined : stored[index]));
+    return { sources, isGuessed: true };
+  }
+  return { sources: positions.map((at) => stored[at]), isGuessed: new Set(storedRows).size < stored.length };
 }
 
-/** The field that names an object, by its usual names. */
-export function idFieldOf({ members }: Snapshot): string | undefined {
-  return ["id", "_id", "uuid", "key", "name"].find((field) => members.get(field)?.kind === "leaf");
+/** Whether a leaf says all that is stored, at most in another type. A masked text or a rounded number does not. */
+export function isFaithful(seen: Snapshot, stored: Source): boolean {
+  if (/^-?\d+$/.test(stored.text) && Number(stored.text) === seen.form) return true;
+  if (typeof seen.form === "number" && /[\d.]{17}/.test(stored.text)) return stored.text === String(seen.form);
+  if (tagOf(seen.value) === "Date" && /\.\d{4}/.test(stored.text)) return false;
+  return String(convertedLike(seen, stored)) === String(seen.form);
 }
 
-/**
- * The original among `gone` of each of the `changed` items: the one with the same value in the field that tells `all` items apart.
- * That is their id, or else the first such field. Returns undefined if it may as well be that field that was changed.
- */
-export function originalsOf(
-  changed: readonly Snapshot[],
-  gone: readonly Snapshot[],
-  all: readonly Snapshot[],
-): (Snapshot | undefined)[] | undefined {
-  const [first] = all;
-  const field = [first && idFieldOf(first), ...(first?.members.keys() ?? [])].find((key) => {
-    const values = all.map((item) => (key === undefined ? undefined : leafText(item.members.get(key))));
-    return !values.includes(undefined) && new Set(values).size === all.length;
-  });
-  if (field === undefined) return changed.map(() => undefined);
-  const byName = new Map(gone.map((item) => [leafText(item.members.get(field)), item]));
-  const originals = changed.map((item) => byName.get(leafText(item.members.get(field))));
-  const rest = (item: Snapshot): string =>
-    digestOf({ ...item, members: new Map([...item.members].filter(([key]) => key !== field)) });
-  const byRest = new Map<string, Snapshot | undefined>();
-  for (const item of gone) byRest.set(rest(item), byRest.has(rest(item)) ? undefined : item);
-  const renamed = new Set(changed.map((item) => byRest.get(rest(item))).filter((item) => item !== undefined));
-  const named = originals.filter((item, index) => item !== undefined && !isSame(item, changed[index]));
-  return named.length > 0 && renamed.size >= named.length ? undefined : originals;
+/** The form that a stored leaf would have if it were coerced to the type of `seen`. */
+function convertedLike(seen: Snapshot, stored: Source): unknown {
+  if (stored.members.size > 0) return undefined;
+  const value = JSON.parse(stored.text);
+  if (tagOf(seen.value) === "Date") return new Date(value).toJSON();
+  return typeof seen.form === "number" && typeof value === "string" ? Number(value) : value;
+}
+
+function plainText(form: unknown): string {
+  return JSON.stringify(String(form).trim().toLowerCase());
 }
 
 /** A position of its own in `all` for each of `wanted`, or undefined if one is missing. */
@@ -58,7 +65,7 @@ function positionsIn<T>(all: readonly T[], wanted: readonly T[]): number[] | und
   return positions.includes(-1) ? undefined : positions;
 }
 
-function leafText(part: Snapshot | undefined): string | undefined {
+export function leafText(part: Snapshot | undefined): string | undefined {
   if (part?.kind !== "leaf") return undefined;
   return part.form === null || /string|number|boolean/.test(typeof part.form) ? JSON.stringify(part.form) : undefined;
 }

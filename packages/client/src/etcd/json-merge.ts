@@ -52,10 +52,16 @@ export class JsonMerge {
   async find(draft: Draft): Promise<Merged> {
     const first = await this.#attempt([], await this.#inOrder(draft));
     const best = isRight(first) ? first : await this.#widen(first);
+    const disguise = best?.extras.find((extra) => this.#edit.disguises(extra, best.draft));
+    if (disguise !== undefined) {
+      throw new TypeError(
+        `${describePath(disguise.path)} cannot be traced to its stored item, because the schema reorders or replaces the items; use put with "ifRevision"`,
+      );
+    }
     if (best?.found !== undefined) return { document: best.draft.document, value: best.found.value };
     if (first.found === undefined) throw this.#firstError;
     throw new TypeError(
-      `${describePath(first.faults[0] ?? [])} would not be read as the callback has returned it, because the schema transforms it; use put with "ifRevision"`,
+      `${describePath(first.faults[0] ?? [])} would not be read as the callback has returned it, because the schema transforms it or does not read what is stored; use put with "ifRevision"`,
     );
   }
 
@@ -80,14 +86,11 @@ export class JsonMerge {
       const only = (...kinds: Extra["kind"][]): Extra[] => near.filter(({ kind }) => kinds.includes(kind));
       const drops: Extra[] = [];
       for (const extra of only("drop")) if (await this.#isRead(first, extra.path)) drops.push(extra);
-      const clears = only("clear").filter(
-        ({ path }) => first.found && isSame(partAt(first.found, path), first.draft.origins.get(idOf(path))?.seen),
-      );
       const candidates = [
         only("add"),
         ...drops.slice(0, singlesMax).map((drop) => [drop]),
-        [...only("add", "replace"), ...drops, ...clears],
-        [...only("add", "replace", "convert"), ...drops, ...clears],
+        [...only("add", "replace"), ...drops],
+        [...only("add", "replace", "convert"), ...drops],
       ];
       for (const extras of candidates) {
         const id = JSON.stringify(extras);

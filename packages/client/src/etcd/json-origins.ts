@@ -3,7 +3,8 @@
  * An item is known by its identity, by being equal, or by its id. The callback's values are never marked.
  */
 
-import { idFieldOf, originalsOf, storedItems } from "./json-items.js";
+import { areOnlyNumbered, haveSameNames, idFieldOf, isMovedCopy, originalsOf } from "./json-copies.js";
+import { isFaithful, storedItems } from "./json-items.js";
 import type { Source } from "./json-source.js";
 import { describePath, type Path } from "./json-value.js";
 import { digestOf, isSame, type Snapshot } from "./snapshot.js";
@@ -18,6 +19,8 @@ export interface Origin {
   readonly hidesFields: boolean;
   /** The stored part cannot be told from what the callback saw: it hides fields, or has one of several ids that round alike. */
   readonly isOpaque: boolean;
+  /** It has a leaf that was read as another value than is stored, such as a masked text or a rounded decimal. */
+  readonly isAltered: boolean;
 }
 
 const advice = "change items in place, or use a schema that hides nothing";
@@ -27,6 +30,7 @@ export class Origins {
   readonly #rounded: ReadonlyMap<number, string | null>;
   /** By the object that the callback was given, or a copy that it has moved. */
   readonly #known: Map<unknown, Origin> = new Map();
+  readonly #guessed: Set<Origin> = new Set();
 
   constructor(seen: Snapshot, source: Source, rounded: ReadonlyMap<number, string | null>) {
     this.#rounded = rounded;
@@ -38,29 +42,44 @@ export class Origins {
     return kind === "leaf" ? undefined : this.#known.get(value);
   }
 
+  /** Whether the part tells items apart that only their order has paired with stored ones. If it must be rewritten, the pairing was wrong. */
+  isGuessed(origin: Origin | undefined): boolean {
+    return origin !== undefined && this.#guessed.has(origin);
+  }
+
   /**
-   * Looks among the result's objects for a copy of one that has left its place, where hidden fields are at stake. It has the same id and fields, or is equal.
+   * Looks among the result's objects for a copy of one that has left its place, where stored data is at stake. It has the same id, or is equal.
    * Returns true if `of` now knows more objects.
    */
   findMoved(parts: readonly (readonly [Snapshot, Origin | undefined])[]): boolean {
-    if (!this.root.isOpaque) return false;
+    if (!this.root.isOpaque && !this.root.isAltered) return false;
     const stays = ([part, origin]: (typeof parts)[number]): boolean =>
       origin !== undefined && (this.of(part) === origin || !idFieldOf(part) || nameOf(part) === nameOf(origin.seen));
     const present = new Set(parts.filter(stays).map(([, origin]) => origin));
-    const gone = new Map<string, Origin | null>();
-    for (const origin of new Set(this.#known.values())) {
-      if (origin.seen.kind !== "object" || present.has(origin) || origin === this.root) continue;
-      const other = gone.get(nameOf(origin.seen));
-      const isInDoubt = other === null || (other !== undefined && (other.isOpaque || origin.isOpaque));
-      gone.set(nameOf(origin.seen), isInDoubt ? null : origin);
-    }
+    const gone = groupBy(
+      [...new Set(this.#known.values())].filter(
+        (origin) => origin.seen.kind === "object" && !present.has(origin) && origin !== this.root,
+      ),
+      ({ seen }) => [nameOf(seen)],
+    );
     const count = this.#known.size;
     for (const [part, assumed] of gone.size === 0 ? [] : parts.filter((each) => !stays(each))) {
-      const origin = gone.get(nameOf(part));
-      if (origin === null)
+      if (this.#known.has(part.value)) continue;
+      const origins = (gone.get(nameOf(part)) ?? []).filter(({ seen }) => isMovedCopy(part, seen) !== false);
+      const leaves = new Set(origins.length === 0 ? [] : leavesOf(part));
+      const isAtStake = (origin: Origin): boolean =>
+        origin.isOpaque || assumed?.isOpaque || alteredLeavesOf(origin).some((leaf) => leaves.has(leaf));
+      if (!origins.some(isAtStake)) continue;
+      const [origin] = origins as [Origin];
+      if (new Set(origins.map(({ source }) => source?.text)).size > 1) {
         throw new TypeError("an object may be a copy of several stored ones; move it without a copy");
-      if (origin === undefined || this.#known.has(part.value) || !(origin.isOpaque || assumed?.isOpaque)) continue;
-      if ([...origin.members.keys()].every((key) => part.members.has(key))) this.#known.set(part.value, origin);
+      }
+      if (!isMovedCopy(part, origin.seen)) {
+        throw new TypeError(
+          "an object has the id of a removed one, and may be new or a copy; move it without a copy, or remove the other in an update of its own",
+        );
+      }
+      this.#known.set(part.value, origin);
     }
     return this.#known.size > count;
   }
@@ -80,10 +99,15 @@ export class Origins {
     for (const origin of matched) if (origin !== undefined) left.delete(origin);
     if (!matchEqual(items, matched, left)) refuse("has stored items that differ, but cannot be told apart once read");
     const isCertain = matchCopies(items, matched, left, old);
+    const hasCopies = items.some((item, index) => matched[index]?.isOpaque && this.of(item) === undefined);
+    const mayCloseGap = hasCopies && left.size > 0 && areOnlyNumbered(old.map(({ seen }) => seen));
+    const holders = groupBy(left, alteredLeavesOf);
     // Copies whose numbers have all grown by one look like a list that has lost its first item and gained another.
     const isShifted = matched.some((origin, index) => origin?.hidesFields && origin !== old[index]);
     const mayBeRenumbered = areCopies && isShifted && left.size > 0 && items.length === old.length;
-    if (!isCertain || mayBeRenumbered) refuse(`has items that may have been renamed; ${advice}`);
+    if ((!isCertain && [...left].some(({ isOpaque }) => isOpaque)) || mayBeRenumbered || mayCloseGap) {
+      refuse(`has items that may have been renamed; ${advice}`);
+    }
     const positions = new Map(old.map((origin, index) => [origin, index]));
     const kept = [...new Set(matched)].filter((origin) => origin !== undefined && positions.has(origin)) as Origin[];
     const inOrder = old.filter((origin) => !left.has(origin));
@@ -92,14 +116,19 @@ export class Origins {
     }
     // A new item in the place of one that is gone may be a replacement or a changed copy.
     let next = 0;
-    return matched.map((origin) => {
+    return matched.map((origin, index) => {
       if (origin !== undefined) {
         next = (positions.get(origin) ?? next - 1) + 1;
         return origin;
       }
       const gone: Origin[] = [];
       for (let at = next; left.has(old[at] as Origin); at++) gone.push(old[at] as Origin);
-      if (gone.some(({ isOpaque }) => isOpaque)) {
+      // A value that was read in an altered form keeps its stored text, so it must be clear whose it is.
+      const item = items[index] as Snapshot;
+      const isOwn = (holder: Origin): boolean => holder === gone[0] && haveSameNames(item, holder.seen);
+      const mayBeCopy = holders.size > 0 && (gone.length > 0 || !isCertain);
+      const isInDoubt = mayBeCopy && leavesOf(item).some((leaf) => holders.get(leaf)?.every(isOwn) === false);
+      if (isInDoubt || gone.some(({ isOpaque }) => isOpaque)) {
         refuse(`has a new item in place of one that was not read in full; ${advice}`);
       }
       if (gone.length > 0) next++;
@@ -111,7 +140,7 @@ export class Origins {
     const opening = { object: "{", array: "[", collection: undefined, leaf: undefined }[seen.kind];
     const isAlike = opening !== undefined && stored?.text[0] === opening;
     const sources = isAlike && seen.kind === "array" ? [...stored.members.values()].map(({ value }) => value) : [];
-    const items = storedItems(seen.kind === "array" ? [...seen.members.values()] : [], sources);
+    const { sources: items, isGuessed } = storedItems(seen.kind === "array" ? [...seen.members.values()] : [], sources);
     const members = new Map(
       [...seen.members].map(([key, member]) => [
         key,
@@ -127,10 +156,58 @@ export class Origins {
       hidesFields ||
       this.#rounded.get(Number(stored?.text)) === null ||
       [...members.values()].some((member) => member.isOpaque);
-    const origin = { seen, source: stored, members, hidesFields, isOpaque };
+    const isAltered =
+      seen.kind === "leaf"
+        ? stored !== undefined && !isFaithful(seen, stored)
+        : [...members.values()].some((member) => member.isAltered);
+    const origin = { seen, source: stored, members, hidesFields, isOpaque, isAltered };
+    if (isGuessed && seen.kind === "array") {
+      this.#markGuessed([...members.values()]);
+      // The items may be a fallback for stored ones that the schema has refused.
+      for (const item of members.values()) this.#guessed.add(item.members.get(idFieldOf(item.seen) ?? "") ?? item);
+    }
     if (seen.kind !== "leaf") this.#known.set(seen.value, origin);
     return origin;
   }
+
+  /** Marks the leaves in which the same parts of several items differ. */
+  #markGuessed(parts: readonly Origin[]): void {
+    if (parts.every(({ seen }) => isSame(seen, parts[0]?.seen))) return;
+    for (const part of parts) this.#guessed.add(part);
+    const members = parts.flatMap((part) => [...part.members]);
+    for (const group of groupBy(members, ([key]) => [stepOf(key)]).values()) {
+      this.#markGuessed(group.map(([, member]) => member));
+    }
+  }
+}
+
+function groupBy<T>(all: Iterable<T>, namesOf: (each: T) => string[]): Map<string, T[]> {
+  const groups = new Map<string, T[]>();
+  for (const each of all) {
+    for (const name of namesOf(each)) {
+      const group = groups.get(name) ?? [];
+      group.push(each);
+      groups.set(name, group);
+    }
+  }
+  return groups;
+}
+
+/** A step of a path, in which all items of an array are alike. */
+function stepOf(key: string | number): string {
+  return typeof key === "string" ? JSON.stringify(key) : "[]";
+}
+
+/** The path and the value of each leaf. */
+function leavesOf(part: Snapshot): string[] {
+  if (part.kind === "leaf") return [digestOf(part)];
+  return [...part.members].flatMap(([key, member]) => leavesOf(member).map((leaf) => stepOf(key) + leaf));
+}
+
+function alteredLeavesOf({ seen, members, isAltered }: Origin): string[] {
+  if (!isAltered) return [];
+  if (seen.kind === "leaf") return leavesOf(seen);
+  return [...members].flatMap(([key, member]) => alteredLeavesOf(member).map((leaf) => stepOf(key) + leaf));
 }
 
 function nameOf(object: Snapshot): string {
@@ -145,13 +222,17 @@ function matchCopies(
   left: Set<Origin>,
   old: readonly Origin[],
 ): boolean {
-  if (![...left].some(({ isOpaque }) => isOpaque)) return true;
+  if (left.size === 0) return true;
   const gone = new Map([...left].map((origin) => [origin.seen, origin]));
   const changed = [...items.entries()].filter(([index]) => matched[index] === undefined);
+  const isUnmoved =
+    items.length === old.length &&
+    old.every((origin, index) => (matched[index] === undefined ? left.has(origin) : matched[index] === origin));
   const originals = originalsOf(
     changed.map(([, item]) => item),
     [...gone.keys()],
     old.map(({ seen }) => seen),
+    isUnmoved ? changed.map(([index]) => (old[index] as Origin).seen) : undefined,
   );
   for (const [at, [index]] of changed.entries()) {
     const origin = gone.get(originals?.[at] as Snapshot);
@@ -183,7 +264,7 @@ function matchEqual(items: readonly Snapshot[], matched: (Origin | undefined)[],
   return [...groups.values()].every(
     ({ origins, taken }) =>
       taken % origins.length === 0 ||
-      !origins.some(({ isOpaque }) => isOpaque) ||
+      !origins.some(({ isOpaque, isAltered }) => isOpaque || isAltered) ||
       new Set(origins.map(({ source }) => source?.text)).size === 1,
   );
 }
