@@ -193,3 +193,23 @@ test("empty founders do not found a cluster beside a restored member", async () 
     expect(await node.exited).toEqual([1, null]);
   }
 });
+
+test("founders without a store do not found a cluster beside a member that has backups", async () => {
+  const { store, nodes } = await founders("static", 3);
+  const [keeper, ...others] = nodes;
+  const flags = { "backup-dir": store, "backup-interval": "1s" };
+  await Promise.all([keeper.start(flags), ...others.map((node) => node.start())].map((node) => node.ready()));
+  const history = await backUpKey(keeper, store);
+  await Promise.all(nodes.map((node) => node.wipe()));
+
+  await keeper.start(flags).logs(waiting);
+  await until("its peer port responds", waitMs, () => fetch(`${keeper.peer}/members`).catch(() => undefined));
+  for (const node of others) {
+    await node.start().logs("has the backups of a cluster");
+    expect(await node.exited).toEqual([1, null]);
+  }
+  await keeper.stop();
+  keeper.start({ ...flags, "abandon-history": history });
+  await Promise.all([keeper, ...others.map((node) => node.start())].map((node) => node.ready()));
+  expect(await keeper.value()).toBeUndefined();
+});

@@ -12,7 +12,7 @@ export interface BackupGuardPorts {
   /** The ids of the histories in the store. It has its own time limit. */
   listHistories(signal: AbortSignal): Promise<readonly string[]>;
   /** Gets what the process waits for, in words that anybody may read. */
-  onHeld(description: string): void;
+  onHeld(description: string, facts: { readonly hasBackups: boolean }): void;
 }
 
 interface Objection {
@@ -70,7 +70,7 @@ export class BackupGuard {
   reportWait(): string {
     const { clock, logger } = this.#env;
     const { reason, fields } = this.#objection ?? unreadable;
-    this.#ports.onHeld(`${waitingToJoin} (${reason})`);
+    this.#ports.onHeld(`${waitingToJoin} (${reason})`, { hasBackups: reason !== unreadable.reason });
     if (reason !== this.#logged.reason || clock.now() >= this.#logged.atMs + reminderMs) {
       this.#logged = { reason, atMs: clock.now() };
       logger.log("warn", "this member has no data, and waits instead of founding an empty cluster", {

@@ -32,6 +32,7 @@ test.each([
   ["this member completes a quorum", { 3: {} }, "enough members"],
   ["the others have replaced this member", { 2: { voters: [2, 3, 4] }, 4: { voters: [2, 3, 4] } }, "enough members"],
   ["it is in its place, and advertises another URL", { 2: {} }, "enough members", { advertised: 9 }],
+  ["the others have moved this member to its new URL", { 2: { moved: { 1: 9 } } }, "enough members", { at: 9 }],
   ["another member has it too", { 3: forcing("7") }, `the member at ${urlOf(3)} is starting with it too`],
 ])("the flag is ignored if %s", async (_, ports, reason, own = {}) => {
   const { acts, route, warnings } = await survey(ports, own);

@@ -26,12 +26,16 @@ export async function confirmForce(
     const theirs = (await askStarting(env.network, peerUrls, {}))?.forcing;
     return theirs?.clusterId === forcing.clusterId && theirs.instance !== forcing.instance;
   };
-  const [areForcing, running, isCopy] = await Promise.all([
+  const isAwayFrom = (members: readonly ClusterMember[]): Promise<boolean> =>
+    isElsewhere(env, config, forcing.instance, members.find(({ id }) => id === own.memberId)?.peerUrls ?? []);
+  const [areForcing, running, isAway] = await Promise.all([
     Promise.all(others.map(isForcing)),
     runningMembers(env, own, others),
-    isElsewhere(env, config, forcing.instance, own.members.find(({ id }) => id === own.memberId)?.peerUrls ?? []),
+    isAwayFrom(own.members),
   ]);
-  if (isCopy) return true;
+  // A member that was moved while it was down finds its new URLs only in the tables of the others.
+  const listing = running.filter(({ members }) => members.some(({ id }) => id === own.memberId));
+  if (isAway && (await Promise.all(listing.map(({ members }) => isAwayFrom(members)))).every(Boolean)) return true;
   const otherForcingUrl = others.find((_, at) => areForcing[at])?.peerUrls[0];
   // Members that have lost their data may have founded an empty cluster with the same ids, in which this one has never served.
   const hasServedIn = (members: readonly ClusterMember[]): boolean =>

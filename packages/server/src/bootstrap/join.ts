@@ -34,6 +34,15 @@ const responseBytesMax = 16 * 1024 * 1024;
 
 /** A member that waits for a majority of the restored members sends this header with its 503 responses. */
 export const restoredHeader = "x-etcd-ts-restored";
+/** A founder that waits because its backup store has a history sends this one. */
+export const backedUpHeader = "x-etcd-ts-backed-up";
+
+interface MembersResponse {
+  readonly url: string;
+  readonly cluster?: ExistingCluster;
+  readonly isRestored?: boolean;
+  readonly hasBackups?: boolean;
+}
 
 interface FetchOptions {
   readonly timeoutMs: number;
@@ -57,7 +66,7 @@ async function askForMembers(
   env: Pick<Env, "logger" | "network">,
   url: string,
   options: FetchOptions,
-): Promise<{ readonly url: string; readonly cluster?: ExistingCluster; readonly isRestored?: boolean }> {
+): Promise<MembersResponse> {
   const response = await env.network
     .post({ url: `${url}/members`, method: "GET", headers: {}, timeoutMs: options.timeoutMs, responseBytesMax })
     .catch((error: unknown) => {
@@ -67,8 +76,9 @@ async function askForMembers(
     });
   const clusterId = parseHexId(response?.headers["x-etcd-cluster-id"]);
   const members = response?.status === 200 ? parseMembers(response.body) : undefined;
+  const has = (header: string): boolean => response?.headers[header] !== undefined;
   if (clusterId === undefined || members === undefined)
-    return { url, isRestored: response?.headers[restoredHeader] !== undefined };
+    return { url, isRestored: has(restoredHeader), hasBackups: has(backedUpHeader) };
   return { url, cluster: { clusterId, members, restoreId: response?.headers[restoreHeader] } };
 }
 
@@ -98,9 +108,15 @@ export function otherUrls(cluster: InitialCluster, name: string): readonly strin
 /**
  * Refuses a first start when the others know this member already, with the URLs that it announced: it has lost its
  * data, and must not vote again as if it had never voted. It also refuses beside a restored member that waits for a
- * majority, because the empty founders might form one. Rejects with `BootstrapError`.
+ * majority, because the empty founders might form one. A founder without a backup store goes by those of the others.
+ * Rejects with `BootstrapError`.
  */
-export async function checkNotBootstrapped(env: Env, self: Member, cluster: InitialCluster): Promise<void> {
+export async function checkNotBootstrapped(
+  env: Env,
+  self: Member,
+  cluster: InitialCluster,
+  { hasStore }: { readonly hasStore: boolean } = { hasStore: false },
+): Promise<void> {
   const options = { timeoutMs: bootstrapTimeoutMs, logsFailures: false };
   const responses = await Promise.all(otherUrls(cluster, self.name).map((url) => askForMembers(env, url, options)));
   const running = responses.flatMap((each) => each.cluster ?? []);
@@ -108,8 +124,16 @@ export async function checkNotBootstrapped(env: Env, self: Member, cluster: Init
     const finding = `member ${hexId(self.id)} has already been bootstrapped, but has no data here`;
     throw new BootstrapError(withAdvice(finding, `check --data-dir and --wal-dir; ${replaceOrRestore}`));
   }
+  if (running.some(hasServed)) return;
+  const backedUp = responses.find(({ hasBackups }) => hasBackups);
+  if (backedUp !== undefined && !hasStore) {
+    const finding = `this member has no data, but the member at ${shownUrl(backedUp.url)} has the backups of a cluster`;
+    const advice =
+      "check --data-dir, or restore all members from those backups; to found an empty cluster, first restart that member with the --abandon-history that it logs";
+    throw new BootstrapError(withAdvice(finding, advice));
+  }
   const restored = responses.find(({ isRestored }) => isRestored);
-  if (restored === undefined || running.some(hasServed)) return;
+  if (restored === undefined) return;
   throw new BootstrapError(
     withAdvice(
       `this member has no data, but the member at ${shownUrl(restored.url)} was restored and waits for a majority`,

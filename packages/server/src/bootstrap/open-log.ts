@@ -236,13 +236,14 @@ async function firstCluster(
   const cluster = config.join === undefined ? await checkedInitialCluster(env, flags) : localCluster(flags);
   const local = { name, token };
   const alone = newCluster(env.digest, cluster, local);
-  await checkNotBootstrapped(env, alone.self, cluster);
+  const own = { hasStore: Boolean(config.backupUrl || config.backupDir) };
+  await checkNotBootstrapped(env, alone.self, cluster, own);
   if (discovery === undefined || connectDiscovery === undefined) return alone;
   env.logger.log("info", "Bootstrapping cluster using v3 discovery.");
   const options = { token, memberId: alone.self.id, own: initialCluster };
   const found = await discoverMembers(env, connectDiscovery(discovery), options);
   const discovered = localCluster({ name, initialCluster: found });
-  await checkNotBootstrapped(env, alone.self, discovered);
+  await checkNotBootstrapped(env, alone.self, discovered, own);
   return newCluster(env.digest, discovered, local);
 }
 

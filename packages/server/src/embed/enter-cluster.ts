@@ -70,13 +70,13 @@ function backupGuardOf(
   env: Env,
   config: MemberConfig,
   { backupStore }: EntryOptions,
-  holdEmpty: (description: string) => void,
+  holdEmpty: BackupGuardPorts["onHeld"],
 ): BackupGuard | undefined {
   if (backupStore === undefined || !needsBackupGuard(config)) return undefined;
-  const onHeld = (description: string): void => {
+  const onHeld: BackupGuardPorts["onHeld"] = (description, facts) => {
     // With `--join`, the peer port has its own responses.
-    if (config.join === undefined) holdEmpty(description);
-    backupStore.onHeld(description);
+    if (config.join === undefined) holdEmpty(description, facts);
+    backupStore.onHeld(description, facts);
   };
   return new BackupGuard(env, config.backupAbandonedHistories, { ...backupStore, onHeld });
 }

@@ -88,7 +88,12 @@ export class MemberEnd {
     logger.log("warn", "server error", { error: error.message });
     const advice =
       "automatic membership: this member stops; its next start checks whether it has a place in the cluster";
-    if (rejoins || isRemoval) logger.log("warn", rejoins ? advice : "data-dir used by this member must be removed");
+    if (rejoins) logger.log("warn", advice);
+    if (isRemoval) {
+      logger.log("warn", "data-dir used by this member must be removed", {
+        advice: "after a recovery or a forced start, move it aside and do not delete it",
+      });
+    }
     const { walDir } = this.#options;
     if (isRemoval && walDir !== undefined)
       logger.log("warn", "the files in --wal-dir must be removed with it", { "wal-dir": walDir });

@@ -22,8 +22,8 @@ export function envBeside(ports) {
   const post = async ({ url }) => {
     const id = Number(/m(\d+)/.exec(url)[1]);
     if (ports[id] === undefined) throw new Error("connection refused");
-    const { voters = [1, 2, 3], clusterId = "7", view, starting } = ports[id];
-    const members = voters.map((each) => ({ id: each, name: `m${each}`, peerURLs: [urlOf(each)] }));
+    const { voters = [1, 2, 3], clusterId = "7", view, starting, moved = {} } = ports[id];
+    const members = voters.map((each) => ({ id: each, name: `m${each}`, peerURLs: [urlOf(moved[each] ?? each)] }));
     const running = { "/members": members, [memberViewPath]: view && { id: String(id), leader: "0", ...view } };
     const body = (starting ? { [startingPath]: starting } : running)[new URL(url).pathname];
     const headers = { "x-etcd-cluster-id": clusterId };
