@@ -17,6 +17,7 @@ const clientFile = (scheme = "https") =>
 const peerFile = "listen-peer-urls: https://127.0.0.1:2\npeer-transport-security:\n  cert-file: c\n  key-file: k\n";
 const clientFlags = "--listen-client-urls=https://127.0.0.1:1 --advertise-client-urls=https://127.0.0.1:1";
 const peerFlags = "--listen-peer-urls=https://127.0.0.1:2";
+const recipient = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p";
 const inClients = "in the file's section client-transport-security";
 const inPeers = "in the file's section peer-transport-security";
 
@@ -31,6 +32,10 @@ test.each([
   [`${peerFile}peer-client-cert-auth: true`, `set client-cert-auth ${inPeers}`],
   [`${peerFile}  peer-client-cert-auth: true`, `set client-cert-auth ${inPeers}`],
   [`${peerFile}  trusted-ca-file: ca\n  allowed-cns: [a]`, `set allowed-cn ${inPeers}`],
+  [`${peerFile}  client-auth: true`, `set client-cert-auth ${inPeers}`],
+  [`backup-url: s3://b/p\nbackup:\n  recipient: ${recipient}`, "set backup-recipient at the top level"],
+  [`backup-url: s3://b/p\nencrypt-to: [${recipient}, ${recipient}]`, "set backup-recipient at the top level"],
+  ["audit:\n  log: a.log", "set audit-log at the top level"],
   ["backup-url: s3://b/p\nbackup-recipients: [age1a]", "set backup-recipient at the top level"],
 ])("a misplaced protection stops the start: %j", (file, remedy) => {
   expect(outcome("", { file })).toContain(remedy);
@@ -68,7 +73,10 @@ test.each([
   [`${clientFlags} --auto-tls --trusted-ca-file=ca`, "--trusted-ca-file has no effect with --auto-tls"],
   [`${peerFlags} --peer-auto-tls --peer-client-cert-auth`, "has no effect with --peer-auto-tls"],
   [`${clientFlags} --cert-file=c --key-file=k --client-crl-file=r`, "no certificate is asked for"],
-  [`${peerFlags} --peer-cert-file=c --peer-key-file=k --peer-cert-allowed-cn=a`, "no certificate is asked for"],
+  [`${peerFlags} --peer-cert-file=c --peer-key-file=k --peer-cert-allowed-cn=a`, "does not check incoming connections"],
+  ["--cert-file=c --key-file=k --client-cert-auth --trusted-ca-file=ca", "no effect on the default client URL"],
+  [`${clientFlags.replaceAll("https", "http")} --cert-file=c --key-file=k --client-cert-auth`, /^run$/],
+  ["--cert-file=c --key-file=k", /^run$/],
   [`${clientFlags} --auto-tls --cert-file=c --key-file=k --client-cert-auth`, /^run$/],
   [`${clientFlags} --auto-tls`, /^run$/],
   ["--listen-peer-urls=http://127.0.0.1:2 --peer-auto-tls --peer-client-cert-auth", /^run$/],
@@ -84,9 +92,32 @@ test.each([
   ["ETCD_CLIENT_CERTAUTH", "ETCD_CLIENT_CERT_AUTH"],
   ["etcd_client_cert_auth", "ETCD_CLIENT_CERT_AUTH"],
   ["ETCD_PEER_CERT_AUTH", "ETCD_PEER_CLIENT_CERT_AUTH"],
+  ["ETCD_CLIENT_AUTH", "ETCD_CLIENT_CERT_AUTH"],
+  ["ETCD_CLIENT_TRUSTED_CA_FILE", "ETCD_TRUSTED_CA_FILE"],
   ["ETCD_AUDIT_LOGS", "ETCD_AUDIT_LOG"],
 ])("%s stops the start", (name, meant) => {
   expect(outcome(secured, { environment: { [name]: "true" } })).toContain(`name it ${meant},`);
+});
+
+test("so does a variable with a key of age, or with the first root password", () => {
+  const environment = { ETCD_BACKUP_AGE_RECIPIENT: recipient };
+  expect(outcome(secured, { environment })).toContain("name it ETCD_BACKUP_RECIPIENT,");
+  expect(outcome(`${secured} --backup-recipient=${recipient}`, { environment })).toBe("run");
+  expect(outcome(secured, { environment: { ETCD_UPLOAD: `age -r ${recipient}` } })).toBe("run");
+  expect(outcome("", { environment: { ETCD_INITIAL_ROOT_PASSWORD: "x" } })).toContain(
+    "a file with the password in ETCD_INITIAL_ROOT_PASSWORD_FILE",
+  );
+});
+
+test("a near miss of a switch counts only with the value of a switch", () => {
+  const environment = { ETCD_CLIENT_CERT_PATH: "/etc/ssl/client.pem", ETCD_CLIENT_AUTH: "user:password" };
+  for (const flags of ["", secured]) expect(outcome(flags, { environment })).toBe("run");
+  expect(outcome("", { file: `${clientFile()}client-cert-auth: required` })).toContain("is ignored");
+});
+
+test("a name that may be a client's counts only on a TLS port that asks for no certificate", () => {
+  const environment = { ETCD_CLIENT_AUTH: "true", ETCD_CLIENT_TRUSTED_CA_FILE: "ca" };
+  for (const flags of ["", `${secured} --trusted-ca-file=ca`]) expect(outcome(flags, { environment })).toBe("run");
 });
 
 test("other variables do not", () => {

@@ -64,6 +64,14 @@ const otherNames: ReadonlyMap<string, FlagName> = new Map([
   ["backuprecipientsfile", "backup-recipient"],
   ["auditlogfile", "audit-log"],
   ["auditlogpath", "audit-log"],
+  ["initialrootpassword", "initial-root-password-file"],
+]);
+
+/** Names that a client may have for itself. They count only if the port has TLS and asks for no certificate. */
+const ambiguousNames: ReadonlyMap<string, readonly [Side, FlagName]> = new Map([
+  ["clientauth", ["client", "client-cert-auth"]],
+  ["clienttrustedcafile", ["client", "trusted-ca-file"]],
+  ["peerclientauth", ["peer", "peer-client-cert-auth"]],
 ]);
 
 /** From this many letters on, a name may be two edits away from a flag's, and otherwise one. */
@@ -75,14 +83,37 @@ export function protectionFault(
   ignored: readonly IgnoredSetting[],
   { fromFile }: { readonly fromFile: boolean },
 ): string | undefined {
-  for (const { source, names, text } of ignored) {
+  for (const setting of ignored) {
+    const { source, text } = setting;
     if (/^(|0|f|false|n|no|off)$/i.test(text)) continue;
-    const flag = names.map(resembledFlag).find((each) => each !== undefined);
+    const flag = meantFlag(setting, values);
     if (flag === undefined || protections.get(flag)?.(values, text) !== true) continue;
-    const remedy = fromFile ? `set ${placeInFile(flag)}` : `name it ${environmentName(flag)}`;
+    // Renamed, a variable that holds the password itself would be taken for a path, and logged.
+    const verb = flag === "initial-root-password-file" ? "give the path of a file with the password in" : "name it";
+    const remedy = fromFile ? `set ${placeInFile(flag)}` : `${verb} ${environmentName(flag)}`;
     return `${source} is ignored, so the member would run without that protection; ${remedy}, or remove it`;
   }
-  return uncheckedCertificates(values, "client") ?? uncheckedCertificates(values, "peer");
+  return plainByDefault(values) ?? uncheckedCertificates(values, "client") ?? uncheckedCertificates(values, "peer");
+}
+
+/** The flag that an ignored setting stands for, judged by its name and its value. */
+function meantFlag({ names, text }: IgnoredSetting, values: FlagValues): FlagName | undefined {
+  if (isAgeRecipients(text)) return "backup-recipient";
+  for (const name of names) {
+    const [side, ambiguous] = ambiguousNames.get(lettersOf(name)) ?? [];
+    if (side !== undefined && (!hasTls(values, side) || asksForCertificates(values, side))) return undefined;
+    const flag = ambiguous ?? resembledFlag(name);
+    if (flag === undefined) continue;
+    // ETCD_CLIENT_CERT_PATH is two edits away from a switch, but its value shows that it is something else.
+    const isMisspeltSwitch = flagTable[flag].kind === "bool" && lettersOf(name) !== lettersOf(flag);
+    return isMisspeltSwitch && !/^(1|t|true|y|yes|on)$/i.test(text) ? undefined : flag;
+  }
+  return undefined;
+}
+
+/** Whether the text is a public key of age, or a list of them. */
+function isAgeRecipients(text: string): boolean {
+  return text.match(/[^\s,"[\]]+/g)?.every((item) => /^age1[a-z\d]{58,}$/.test(item)) ?? false;
 }
 
 /** The variables that a member does not read: with a configuration file all, and otherwise those that name no flag. */
@@ -116,7 +147,7 @@ export function ignoredKeys(file: FlagValues): IgnoredSetting[] {
     const side = /(^|\.)peer.*\./.test(path) ? "peer" : "client";
     const name = key === "ca-file" ? "trusted-ca-file" : key;
     const qualified = [`${side}-${name}`, `${side}-cert-${name}`];
-    const names = side === "peer" ? [...qualified, name] : [name, ...qualified];
+    const names = side === "peer" ? [...qualified, name] : [name, ...qualified, path];
     return { source: `the key ${path} in the configuration file`, names, text };
   });
 }
@@ -130,6 +161,13 @@ function sideProtections(side: Side): (readonly [FlagName, IsMissing])[] {
   ];
 }
 
+/** Finds a check of clients on a member that would listen on the default URL, which has no TLS. */
+function plainByDefault(values: FlagValues): string | undefined {
+  const check = certificateChecks.client.find((flag) => isOn(values, flag));
+  if (check === undefined || values.isSet("listen-client-urls")) return undefined;
+  return `--${check} has no effect on the default client URL, ${flagTable["listen-client-urls"].default}; set --listen-client-urls and --advertise-client-urls to https URLs, or remove --${check}`;
+}
+
 /** Finds a check that is set in the right place, on a TLS port that would not ask for a certificate. */
 function uncheckedCertificates(values: FlagValues, side: Side): string | undefined {
   const check = certificateChecks[side].find((flag) => isOn(values, flag));
@@ -139,7 +177,7 @@ function uncheckedCertificates(values: FlagValues, side: Side): string | undefin
     return `--${check} has no effect with --${prefix}auto-tls, which checks no certificates; set --${prefix}cert-file and --${prefix}key-file ("etcdutl cert init" makes them), or remove --${check}`;
   }
   if (asksForCertificates(values, side)) return undefined;
-  return `--${check} has no effect while no certificate is asked for; set --${prefix}client-cert-auth and --${prefix}trusted-ca-file, or remove --${check}`;
+  return `--${check} does not check incoming connections while no certificate is asked for; set --${prefix}client-cert-auth and --${prefix}trusted-ca-file, or remove --${check}`;
 }
 
 function asksForCertificates(values: FlagValues, side: Side): boolean {

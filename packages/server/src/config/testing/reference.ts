@@ -19,6 +19,7 @@ A member is configured by flags, variables or a file, with etcd's names, default
   It may be UTF-8, or UTF-16 with a byte order mark, and its lists may be sequences. Unknown keys cause a warning.
 - A member does not start if a protection would be lost: when a certificate check, a TLS limit, \`backup-recipient\`, \`join-token-file\`, \`initial-root-password-file\` or \`audit-log\`
   is misspelt, misplaced in the file or given beside it, and is not set otherwise. The error says where it belongs. A port whose URLs you wrote as \`http://\` is exempt.
+  The default client URL is not, so a check of client certificates needs \`--listen-client-urls\`. Any unknown setting whose value is a public key of age counts as a misspelt \`backup-recipient\`.
 - Durations are \`300ms\`, \`1h30m\` and so on, and \`--backup-retention\` also takes \`30d\`. In the file a bare number means nanoseconds, unless the table names a unit.
   One that is far too small causes a warning, or is refused if the setting is etcd-ts's own.
 - The \`--experimental-*\` settings of etcd 3.4 to 3.6 set their successors, with a warning. If both are set, the successor wins.
