@@ -154,6 +154,54 @@ describe("etcdctl", () => {
     60_000,
   );
 
+  /** Starts `etcdctl lock`, whose script prints a line. `ended` waits for every process that has inherited the output. */
+  async function startLock(endpoint, script, ...flags) {
+    const words = [
+      join(root, "bin/etcdctl"),
+      `--endpoints=${endpoint}`,
+      "lock",
+      ...flags,
+      "l",
+      "--",
+      "sh",
+      "-c",
+      script,
+    ];
+    const child = spawn(process.execPath, words);
+    let error = "";
+    child.stderr.on("data", (text) => (error += text));
+    const ended = once(child, "close").then(([exit, signal]) => ({ exit, signal, error }));
+    await once(child.stdout, "data");
+    return { child, ended };
+  }
+
+  it.runIf(process.platform === "linux").each(["SIGHUP", "SIGTERM"] as const)(
+    "stops the command before %s ends the holder of its lock",
+    async (signal) => {
+      const { child, ended } = await startLock(server.endpoint, "sleep 100 & sleep 0.1; echo; wait");
+      // The first SIGTERM lets the command finish under the lock.
+      const repeating = setInterval(() => child.kill(signal), 100);
+      expect(await ended.finally(() => clearInterval(repeating))).toMatchObject({ signal });
+    },
+    60_000,
+  );
+
+  it.runIf(process.platform === "linux")(
+    "stops a process whose parent has ended when the lock is lost",
+    async () => {
+      const { ended } = await startLock(server.endpoint, "(sleep 100 &); echo; exec sleep 100");
+      await ctl(["del", "l/", "--prefix"]);
+      expect(await ended).toMatchObject({ exit: 1, error: expect.stringContaining('the lock "l" was lost') });
+    },
+    60_000,
+  );
+
+  it("says that a lock could not be renewed during an outage", async () => {
+    const other = await ourMember.start();
+    const { ended } = await startLock(other.endpoint, "echo; exec sleep 100", "--ttl=5").finally(() => other.close());
+    expect(await ended).toMatchObject({ exit: 1, error: expect.stringContaining('"l" could not be renewed') });
+  }, 60_000);
+
   it.runIf(process.platform === "linux")(
     "takes its password out of what ps shows",
     async () => {

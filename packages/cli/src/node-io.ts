@@ -7,6 +7,7 @@ import { Writable } from "node:stream";
 import { isatty } from "node:tty";
 import type { Io, ProgramFailure } from "./command.js";
 import { ExitError, fileErrorText } from "./exit.js";
+import { signalListenerCount } from "./first-process.js";
 import { quote } from "./go-text.js";
 import { escapeControls } from "./printable.js";
 import { stopProcessTree } from "./process-tree.js";
@@ -108,20 +109,33 @@ function interruption(): AbortSignal {
   return controller.signal;
 }
 
+const fatalSignals = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM"] as const;
+
+/** A program that `stop` can end depends on this process, so a signal that ends this process stops the program first. */
 async function execute(
   [program = "", ...args]: readonly string[],
   environment: Readonly<Record<string, string>>,
   stop?: AbortSignal,
 ): Promise<ProgramFailure | undefined> {
-  const child = spawn(program, args, { stdio: "inherit", env: { ...process.env, ...environment } });
   let stopping: Promise<void> | undefined;
+  let fatalSignal: NodeJS.Signals | undefined;
+  const child = spawn(program, args, { stdio: "inherit", env: { ...process.env, ...environment } });
   const onStop = (): void => {
-    stopping = stopProcessTree(child);
+    stopping ??= stopProcessTree(child, environment);
   };
+  const onSignal = (signal: NodeJS.Signals): void => {
+    if (signalListenerCount(signal) > 1) return;
+    fatalSignal ??= signal;
+    onStop();
+  };
+  // It runs first, because a listener for a single signal is no longer counted once it has run.
+  if (stop !== undefined) for (const signal of fatalSignals) process.prependListener(signal, onSignal);
   stop?.addEventListener("abort", onStop);
   const failure = await endOf(child, program);
   stop?.removeEventListener("abort", onStop);
   await stopping;
+  for (const signal of fatalSignals) process.off(signal, onSignal);
+  if (fatalSignal !== undefined) process.kill(process.pid, fatalSignal);
   return failure;
 }
 

@@ -10,14 +10,18 @@ import { setTimeout as delay } from "node:timers/promises";
 const graceMs = 5000;
 const pollMs = 100;
 
-/** Sends SIGTERM, and SIGKILL to what still runs five seconds later. Outside Linux only the command itself is reached. */
-export async function stopProcessTree(child: ChildProcess): Promise<void> {
+/**
+ * Sends SIGTERM, and SIGKILL to what still runs five seconds later. Outside Linux only the command itself is reached.
+ * `variables` are those that only this command was given. They identify a process whose parent has already ended.
+ */
+export async function stopProcessTree(child: ChildProcess, variables: Readonly<Record<string, string>>): Promise<void> {
+  const entries = Object.entries(variables).map(([name, value]) => `${name}=${value}`);
   const isRunning = (): boolean => child.exitCode === null && child.signalCode === null;
   let descendants: readonly number[] = [];
   // Those that are known stay known when their parent ends.
   const refresh = (): void => {
     const roots = isRunning() && child.pid !== undefined ? [child.pid, ...descendants] : descendants;
-    descendants = runningFrom(roots).filter((pid) => pid !== child.pid);
+    descendants = runningFrom(roots, entries).filter((pid) => pid !== child.pid);
   };
   const send = (signal: NodeJS.Signals): void => {
     refresh();
@@ -38,14 +42,25 @@ export async function stopProcessTree(child: ChildProcess): Promise<void> {
   send("SIGKILL");
 }
 
-/** Those of `roots` that still run, and all their descendants. */
-function runningFrom(roots: readonly number[]): readonly number[] {
+/** Those of `roots` that still run, the processes with `entries` in their environment, and all their descendants. */
+function runningFrom(roots: readonly number[], entries: readonly string[]): readonly number[] {
   const parents = runningProcesses();
-  const found = new Set(roots.filter((pid) => parents.has(pid)));
+  const found = new Set([...parents.keys()].filter((pid) => roots.includes(pid) || hasEnvironment(pid, entries)));
   for (const ancestor of found) {
     for (const [pid, parent] of parents) if (parent === ancestor) found.add(pid);
   }
   return [...found];
+}
+
+/** Source: proc_pid_environ(5). */
+function hasEnvironment(pid: number, entries: readonly string[]): boolean {
+  try {
+    const environment = readFileSync(`/proc/${pid}/environ`, "utf8").split("\0");
+    return entries.length > 0 && entries.every((entry) => environment.includes(entry));
+  } catch {
+    // It has just ended, or it belongs to another user.
+    return false;
+  }
 }
 
 /** The parent of each process that is no zombie. Source: proc_pid_stat(5). */

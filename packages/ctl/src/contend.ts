@@ -22,14 +22,17 @@ export async function contend<T>(
       isWaiting = false;
       await hold(acquired, session);
     } catch (error) {
-      // Only a lease that ran out by this process's clock has a cause.
-      const ranOut = session.lost.aborted && (session.lost.reason as Error).cause !== undefined;
-      if (!isWaiting || !ranOut) throw error;
+      if (!isWaiting || !hasRunOut(session)) throw error;
     } finally {
       // The command must end also when the cluster is down. The lease then runs out by itself.
       if (!session.lost.aborted) await session.close({ timeoutMs: ttl * 1000 }).catch(() => {});
     }
   }
+}
+
+/** Whether the lease ran out by this process's clock, and not by a member's word. Only then does the error have a cause. */
+export function hasRunOut(session: Session): boolean {
+  return session.lost.aborted && (session.lost.reason as Error).cause !== undefined;
 }
 
 export function aborted(signal: AbortSignal): Promise<void> {

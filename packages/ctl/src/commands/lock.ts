@@ -1,6 +1,6 @@
 import { badArguments, ExitCode, ExitError, intFlag } from "@etcd-ts/cli";
 import { Mutex, type Session } from "@etcd-ts/client";
-import { aborted, contend } from "../contend.js";
+import { aborted, contend, hasRunOut } from "../contend.js";
 import type { Command, Connected, Context } from "../context.js";
 import { printGet } from "./get.js";
 import { groups } from "./groups.js";
@@ -14,8 +14,13 @@ export const lockCommand: Command = {
   short: "Acquires a named lock",
   long: `Acquires a named lock, and holds it while the command runs or until etcdctl is interrupted.
 
-If the lock is lost, the command gets SIGTERM, and SIGKILL five seconds later, and etcdctl fails. On Linux, so do the
-processes that it has started. The next holder may begin before they have ended.`,
+If the lock is lost or cannot be renewed within --ttl seconds, the command gets SIGTERM, and SIGKILL five seconds later,
+and etcdctl fails. The next holder may begin before the command has ended. Choose a larger --ttl for a command that must
+outlast an outage of the cluster.
+
+SIGHUP, SIGQUIT, or a repeated SIGINT or SIGTERM to etcdctl stops the command in the same way, and the lock then expires.
+On Linux, the processes that the command has started are stopped too, except those of another user, and those whose
+parent has ended and whose environment lacks ETCD_LOCK_KEY or ETCD_LOCK_REV.`,
   group: groups.concurrency,
   flags: [{ ...intFlag("ttl", "timeout for session", "10"), type: "int" }],
   run: async (context) => {
@@ -38,6 +43,15 @@ processes that it has started. The next holder may begin before they have ended.
   },
 };
 
+function stoppedText(name: string, session: Session): string {
+  const lock = `the lock ${JSON.stringify(name)}`;
+  if (hasRunOut(session)) {
+    return `${lock} could not be renewed, and the command was stopped: ${(session.lost.reason as Error).message}`;
+  }
+  const cause = session.lost.aborted ? "session expired" : "its key was deleted";
+  return `${lock} was lost, and the command was stopped: ${cause}`;
+}
+
 async function hold(
   { client, io, printer }: Connected & Pick<Context, "io">,
   session: Session,
@@ -49,13 +63,7 @@ async function hold(
   if (command.length > 0) {
     const environment = { ETCD_LOCK_KEY: Buffer.from(mutex.key).toString(), ETCD_LOCK_REV: String(revision) };
     const failure = lost.aborted ? undefined : await io.execute(command, environment, lost);
-    if (lost.aborted) {
-      const cause = session.lost.aborted ? "session expired" : "its key was deleted";
-      throw new ExitError(
-        ExitCode.error,
-        `the lock ${JSON.stringify(name)} was lost, and the command was stopped: ${cause}`,
-      );
-    }
+    if (lost.aborted) throw new ExitError(ExitCode.error, stoppedText(name, session));
     await mutex.unlock();
     if (failure !== undefined) throw new ExitError(failure.exitCode, failure.text);
     return;
