@@ -30,6 +30,12 @@ export function parseMember(argument: string): Address & { readonly name: string
   const clientPort = Number(port);
   if (clientPort < 1 || clientPort > 65534)
     throw badArguments(`the client port of ${name} must be from 1 to 65534, and not ${port}`);
+  // The examples of etcd use 2380 for peers, and 12380, 22380 and so on for several members on one machine.
+  if (clientPort % 10000 === defaultClientPort + 1) {
+    throw badArguments(
+      `${port} is a peer port, but an address takes the client port, and the peer port is the next one: write ${name}=${host}:${clientPort - 1}`,
+    );
+  }
   return { name, clientPort, hosts: [checkedHost(host), ...(rest?.split(",") ?? []).map(checkedHost)] };
 }
 
