@@ -152,22 +152,25 @@ export class Change {
     this.update({ revocationLists: { number, client: sign("client"), peer: sign("peer") } });
   }
 
-  /** Throws if a folder has a certificate from another CA than the one that signs. */
-  checkIssued(): void {
+  /** The path of a certificate that is from another CA than the one that signs. */
+  outdatedCertificate(): string | undefined {
     for (const holder of this.inventory.holders) {
       for (const purpose of holder.kind === "user" ? (["client"] as const) : (["server", "peer"] as const)) {
         const path = `${folderOf(holder)}/${purpose}.crt`;
         const certificate = this.#directory.read(path);
-        if (
-          certificate === undefined ||
-          this.#directory.isIssuedBy(certificate, this.#signing().certificates[sideOf(purpose)])
-        )
-          continue;
-        throw refusal(
-          `${path} is not from the new CA: run "etcdutl cert renew" for ${holder.name}, and copy its folder`,
-        );
+        const authority = this.#signing().certificates[sideOf(purpose)];
+        if (certificate !== undefined && !this.#directory.isIssuedBy(certificate, authority)) return path;
       }
     }
+    return undefined;
+  }
+
+  /** The path of a CA file that has other CAs than the trusted ones. A folder that was moved away does not count. */
+  outdatedCaFile(): string | undefined {
+    return this.inventory.holders
+      .flatMap((holder) => sharedFiles(this.inventory, holder, this.#directory.path))
+      .find(({ path, content }) => path.endsWith("ca.crt") && (this.#directory.read(path) ?? content) !== content)
+      ?.path;
   }
 
   /** Returns the folders that have changed. */

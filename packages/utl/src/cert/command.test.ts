@@ -3,6 +3,7 @@ import {
   chmodSync,
   cpSync,
   existsSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -49,6 +50,14 @@ async function cert(subcommand, ...args) {
   return text;
 }
 
+/** Runs a command that fails where it would replace `path`, which leaves the files as a kill at that point does. */
+async function interrupted(path, ...args) {
+  const obstacle = join(root, `${path}.new`);
+  mkdirSync(obstacle);
+  await expect(cert(...args)).rejects.toThrow(`${path}.new`);
+  rmSync(obstacle, { recursive: true });
+}
+
 const read = (path) => readFileSync(join(root, path), "utf8");
 const parsed = (path) => new X509Certificate(read(path));
 const serialOf = (path) => parsed(path).serialNumber.toLowerCase();
@@ -93,7 +102,10 @@ test.each([
   [["m1=10.0.0.1:65535"], "from 1 to 65534"],
   [["m1=10.0.0.1", "M1=10.0.0.2"], "already a member m1"],
   [["root=10.0.0.1"], "already a user root"],
-  [["m1=10.0.0.1", "m2=10.0.0.1:2380"], "would both use"],
+  [["m1=10.0.0.1:3000", "m2=10.0.0.1:3001"], "would both use"],
+  [["m1=10.0.0.1:2380"], "write m1=10.0.0.1:2379"],
+  [["m1=[::1]:22380"], "write m1=[::1]:22379"],
+  [["m1=10.0.0.1:2380,m2=10.0.0.2:2380"], "is a peer port"],
   [["m1=10.0.0.1", "--validity=0s"], "between one second"],
   [["m1=10.0.0.1", "--install-dir=tls"], "must be absolute"],
 ])("init %j is refused, and writes nothing", async (args, message) => {
@@ -194,4 +206,37 @@ test("a member that is added finds the others, and the founders do not wait for 
     "m1=https://10.0.0.1:2380,m2=https://10.0.0.2:2380\nETCD_INITIAL_CLUSTER_STATE=existing",
   );
   expect(read("members/m1/etcd.env")).not.toContain("10.0.0.2");
+});
+
+test.each([
+  [["shop"], "users/shop", false],
+  [["m3"], "members/m3", false],
+  [["shop", "--replaced"], "users/shop", true],
+])("a repeat finishes an interrupted revoke %j", async (args, folder, isKept) => {
+  await cert("init", "m1=10.0.0.1", "m2=10.0.0.2", "m3=10.0.0.3");
+  await cert("add", "--user=shop");
+  await cert("renew");
+  await interrupted("members/m2/client.crl", "revoke", ...args);
+  expect(read("members/m2/client.crl")).not.toBe(read("members/m1/client.crl"));
+  expect(await cert("revoke", ...args)).toContain("were revoked before");
+  expect(revoked("client")).toHaveLength(isKept ? 1 : 2);
+  for (const list of ["client.crl", "peer.crl"]) expect(read(`members/m2/${list}`)).toBe(read(`members/m1/${list}`));
+  expect(existsSync(join(root, folder))).toBe(isKept);
+  await expect(cert("revoke", "nobody")).rejects.toThrow("no member or user");
+});
+
+test("an interrupted step of a change of the CAs stays the next one until it is repeated", async () => {
+  await cert("init", "m1=10.0.0.1", "m2=10.0.0.2");
+  for (const [step, file, next] of [
+    ["trust", "peer-ca.crt", "issue"],
+    ["issue", "peer.crt", "retire"],
+    ["retire", "peer-ca.crt", "trust"],
+  ]) {
+    await interrupted(`members/m2/${file}`, "change-ca", step);
+    expect(await cert("change-ca")).toContain(`The next step is "${step}" again`);
+    await expect(cert("change-ca", next)).rejects.toThrow(`repeat the step "${step}"`);
+    await cert("change-ca", step);
+    expect(await cert("change-ca")).toBe(`The next step is "${next}".\n`);
+    expect(read("members/m2/peer-ca.crt")).toBe(read("members/m1/peer-ca.crt"));
+  }
 });

@@ -16,7 +16,18 @@ import { checkedInstallPath, checkedUserName, parseMember } from "./arguments.js
 import { type CertificateDirectory, Change, readInventory, refusal } from "./change.js";
 import { folderOf, type Holder } from "./inventory.js";
 import { listRows, listText } from "./list.js";
-import { add, type CaStep, caSteps, changeCa, holderNamed, nextCaStep, renew, revoke } from "./operations.js";
+import {
+  add,
+  type CaStep,
+  caSteps,
+  changeCa,
+  holderNamed,
+  nextCaStep,
+  renew,
+  revoke,
+  revokedHolder,
+  unfinishedCaStep,
+} from "./operations.js";
 
 /** Loads the library for certificates, which the other commands do not need. */
 export type OpenDirectory = (path: string) => Promise<CertificateDirectory>;
@@ -155,14 +166,20 @@ const revokeCommand: Subcommand = {
     const keepsCurrent = flags.bool("replaced");
     return directory.locked(() => {
       const change = new Change(directory, readInventory(directory));
-      const holder = holderNamed(change.inventory, name);
+      // An interrupted command has changed the inventory, but not all folders.
+      const former = keepsCurrent ? undefined : revokedHolder(change.inventory, name);
+      const holder = former ?? holderNamed(change.inventory, name);
       const count = revoke(change, holder, { keepsCurrent, nowMs: directory.nowMs });
       const folders = change.write();
       if (!keepsCurrent) directory.retire(folderOf(holder));
-      if (folders.length === 0 && count === 0)
+      if (keepsCurrent && folders.length === 0 && count === 0)
         throw refusal(`${name} has no replaced certificate that is not revoked yet`);
+      const outcome =
+        count === 0
+          ? `The ${keepsCurrent ? "replaced " : ""}certificates of ${name} were revoked before, and all lists now have them.`
+          : `Revoked ${count} ${count === 1 ? "certificate" : "certificates"} of ${name}.`;
       return report(directory, folders, [
-        `Revoked ${count} ${count === 1 ? "certificate" : "certificates"} of ${name}. That takes effect when you have copied the members' folders over the old ones.`,
+        `${outcome} That takes effect when you have copied every member's folder over the old one.`,
         "Connections that are open stay open, until you restart the members one at a time.",
       ]);
     });
@@ -178,7 +195,7 @@ const caAdvice: Readonly<Record<CaStep, readonly string[]>> = {
   issue: [
     "Step 2 of 3: the folders have certificates from the new CAs.",
     "Copy every folder over the old one, and let the clients connect again.",
-    'When "etcdctl doctor" passes and lists no client with the old CA, run the step "retire".',
+    'When "etcdctl doctor" passes and lists no member or client with the old CA, run the step "retire".',
   ],
   retire: [
     "Step 3 of 3: the folders trust only the new CAs.",
@@ -196,13 +213,17 @@ const changeCaCommand: Subcommand = {
 old CAs. Copy all folders after each step. Without a step, it says which one is next.`,
   flags: [caValidityFlag],
   run(directory, args, flags) {
-    if (args.length === 0) return `The next step is "${nextCaStep(readInventory(directory))}".\n`;
+    if (args.length === 0) {
+      const change = new Change(directory, readInventory(directory));
+      const unfinished = unfinishedCaStep(change);
+      return unfinished === undefined
+        ? `The next step is "${nextCaStep(change.inventory)}".\n`
+        : `The next step is "${unfinished.step}" again, because ${unfinished.reason}.\n`;
+    }
     const step = caSteps.find((each) => each === args.join(" "));
     if (step === undefined)
       throw badArguments(`the step must be trust, issue or retire, and not ${quote(args.join(" "))}`);
     return changed(directory, (change) => {
-      // After an interruption, a folder may still have a certificate that this step would invalidate.
-      if (step === "retire" && nextCaStep(change.inventory) === step) change.checkIssued();
       changeCa(change, step, validityIn(flags, "ca-validity"));
       return caAdvice[step];
     });

@@ -73,7 +73,7 @@ export function membersOf({ holders }: Pick<Inventory, "holders">): readonly Mem
   return holders.filter((holder) => holder.kind === "member");
 }
 
-export function folderOf({ kind, name }: Holder): string {
+export function folderOf({ kind, name }: Pick<Holder, "kind" | "name">): string {
   return `${kind}s/${name}`;
 }
 

@@ -39,7 +39,7 @@ export function renew(change: Change, targets: readonly string[], validityMs?: n
 /** Returns how many certificates were revoked. Unless it keeps the current ones, the holder leaves the inventory. */
 export function revoke(
   change: Change,
-  holder: Holder,
+  holder: Pick<Holder, "name">,
   { keepsCurrent, nowMs }: { readonly keepsCurrent: boolean; readonly nowMs: number },
 ): number {
   const before = change.inventory;
@@ -61,11 +61,28 @@ export function nextCaStep({ trusted, signing }: Inventory): CaStep {
   return signing === trusted[0].number ? "issue" : "retire";
 }
 
+/** The last step, if the inventory has it but a folder does not, as after an interruption. */
+export function unfinishedCaStep(change: Change): { readonly step: CaStep; readonly reason: string } | undefined {
+  const step = lastCaStep(change.inventory);
+  if (step === undefined) return undefined;
+  const path = step === "issue" ? change.outdatedCertificate() : change.outdatedCaFile();
+  if (path === undefined) return undefined;
+  return { step, reason: `${path} ${step === "issue" ? "is not from the new CA" : "is not up to date"}` };
+}
+
+function lastCaStep(inventory: Inventory): CaStep | undefined {
+  const step = caSteps.at(caSteps.indexOf(nextCaStep(inventory)) - 1);
+  return step === "retire" && inventory.trusted[0].number === 1 ? undefined : step;
+}
+
 /** The last step may be repeated, which completes it after an interruption. */
 export function changeCa(change: Change, step: CaStep, validityMs: number): void {
   const { trusted } = change.inventory;
   const next = nextCaStep(change.inventory);
-  const isRepeated = step === caSteps.at(caSteps.indexOf(next) - 1) && (step !== "retire" || trusted[0].number > 1);
+  const isRepeated = step === lastCaStep(change.inventory);
+  const unfinished = isRepeated ? undefined : unfinishedCaStep(change);
+  if (unfinished !== undefined)
+    throw refusal(`${unfinished.reason}: repeat the step "${unfinished.step}", and copy the folders`);
   if (step !== next && !isRepeated) throw refusal(`the next step is "${next}", and not "${step}"`);
   const newest = trusted.at(-1) ?? trusted[0];
   if (step === "trust") {
@@ -77,6 +94,14 @@ export function changeCa(change: Change, step: CaStep, validityMs: number): void
   } else {
     change.update({ trusted: [newest] });
   }
+}
+
+/** A member or user that has left the inventory through a revocation, and whose name nobody has taken since. */
+export function revokedHolder({ holders, issued }: Inventory, name: string): Pick<Holder, "kind" | "name"> | undefined {
+  // Some file systems ignore the case of a folder's name.
+  if (holders.some((each) => each.name.toLowerCase() === name.toLowerCase())) return undefined;
+  const record = issued.findLast(({ holder }) => holder === name);
+  return record && { kind: record.purpose === "client" ? "user" : "member", name };
 }
 
 export function holderNamed({ holders }: Inventory, name: string): Holder {
