@@ -115,3 +115,19 @@ test("doctor names the peer certificate that a change of the CAs has forgotten",
   cluster.copyFolders();
   await expect.poll(doctor, patience).toContain("succeed in all 6 directions");
 });
+
+test("doctor names a member whose folder was not copied", { timeout: 600_000 }, async () => {
+  const differ = "\\[warning\\].*the members differ in";
+  for (const [command, line] of [
+    ["change-ca certs trust", `${differ} the authorities that they trust: 2 .* at m1, m2; 1 .* at m3`],
+    ["change-ca certs issue", "different authorities: .*CA 3 .* at m1, m2; .*CA 2 .* at m3"],
+    ["change-ca certs retire", `${differ} the authorities that they trust: 1 .* at m1, m2; 2 .* at m3`],
+    ["revoke certs shop", `${differ} their revocation lists: .* at m1, m2; 1 revoked .* at m3`],
+  ]) {
+    await cluster.output(`etcdutl cert ${command}`);
+    cluster.copyFolders(cluster.members.slice(0, 2));
+    await expect.poll(doctor, patience).toMatch(new RegExp(line));
+    cluster.copyFolders();
+    await expect.poll(doctor, patience).not.toContain("differ");
+  }
+});

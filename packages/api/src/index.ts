@@ -27,12 +27,15 @@ export {
   type MembershipStepKind,
   type MemberView,
   nameOf,
+  type PortTrust,
   type PreferenceView,
   type Probe,
   type RepairState,
   type ReplicaView,
   type ReportedMember,
   type Rival,
+  type SecurityView,
+  type SetSummary,
   type Settings,
   uptimeOf,
   viewsIn,
@@ -62,6 +65,7 @@ export {
 } from "./diagnosis/findings.js";
 export { formatDate, formatId, formatMoment } from "./diagnosis/format.js";
 export { excludes, formerLearners, isCutOff, withoutFormerLearners } from "./diagnosis/histories.js";
+export { isLoopbackUrl } from "./diagnosis/loopback.js";
 export { isOftenPaused, pairsIn, watchedIn } from "./diagnosis/progress.js";
 export {
   type LinkView,

@@ -68,6 +68,8 @@ export interface MemberView {
   /** Go etcd and releases before 1.5 report none. Only their quotas are known, and only from their metrics. */
   readonly resources?: readonly ResourceUse[] | undefined;
   readonly settings?: Settings | undefined;
+  /** Absent in Go etcd and in releases before 2.0. */
+  readonly security?: SecurityView | undefined;
   /** Absent in Go etcd and in releases before 1.5. Read it with `uptimeOf`. */
   readonly uptimeSeconds?: number | undefined;
   /** When its process started, in Unix seconds by its own clock. Only its metrics give this. */
@@ -76,6 +78,30 @@ export interface MemberView {
 
 /** The values that should be the same on all members, by flag. One that is not known is absent. */
 export type Settings = Readonly<Partial<Record<"quota-backend-bytes" | "auth-token" | "election-timeout", string>>>;
+
+export interface SecurityView {
+  /** A port without TLS, or with a certificate that the member has made itself, is absent. */
+  readonly client?: PortTrust | undefined;
+  readonly peer?: PortTrust | undefined;
+  /** It listens for peers beyond loopback, without TLS or with `--peer-auto-tls`. */
+  readonly isPeerPortOpen: boolean;
+}
+
+/** What a new connection to a port would meet. */
+export interface PortTrust {
+  /** The certificates in its CA file. Absent without one. */
+  readonly authorities?: SetSummary | undefined;
+  /** The serial numbers on its revocation list. Absent if it verifies no certificates, or cannot read the list. */
+  readonly revoked?: SetSummary | undefined;
+  /** The authority of its own certificate, with a fingerprint if the CA file has it. Absent for a self-signed one. */
+  readonly issuer?: { readonly name: string; readonly fingerprint?: string | undefined } | undefined;
+}
+
+/** It lets sets be compared without showing their elements. */
+export interface SetSummary {
+  readonly count: number;
+  readonly digest: string;
+}
 
 export interface LogView {
   /** The last entry that is on its disk, whether or not it is committed. */

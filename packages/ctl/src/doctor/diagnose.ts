@@ -17,6 +17,7 @@ import { checkReplicas } from "./replicas.js";
 import { checkCertificates } from "./resources.js";
 import { type Survey, surveyCluster } from "./survey.js";
 import { askForClients, checkClientCertificates, checkPeerTrust, showsRestriction } from "./trust.js";
+import { checkTrustDifferences } from "./trust-differences.js";
 import { watchCluster } from "./watch.js";
 
 export async function diagnose(invocation: Context, connected: Connected): Promise<Diagnosis> {
@@ -65,6 +66,7 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
     // Dates that are in order must not read as an approval of certificates that the members refuse.
     ...(isSilent ? [] : validities.filter(({ severity }) => severity !== "ok" || trust[0]?.severity !== "warning")),
     ...trust,
+    ...checkTrustDifferences(state.members),
     ...checkClientCertificates(clients, nowMs),
     ...checkPeerPort({
       members: state.members,

@@ -252,7 +252,7 @@ export function commandLineIn(words: readonly string[] = []): CommandLine | unde
   return dataDir ? { flags, dataDir, walDir: flagValue(flags, "wal-dir") } : undefined;
 }
 
-function flagValue(words: readonly string[], name: string): string | undefined {
+export function flagValue(words: readonly string[], name: string): string | undefined {
   const at = words.findLastIndex((word) => new RegExp(`^--?${name}(=|$)`).test(word));
   return at < 0 ? undefined : (/=(.*)/s.exec(words[at] ?? "")?.[1] ?? words[at + 1]);
 }

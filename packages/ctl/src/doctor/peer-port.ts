@@ -1,6 +1,7 @@
 /** The check for a cluster that restricts its clients, and lets anybody act as a member. */
 
-import { nameOf, type ReportedMember } from "@etcd-ts/api";
+import { isLoopbackUrl, nameOf, type ReportedMember } from "@etcd-ts/api";
+import { flagValue } from "./endpoint-probe.js";
 import { type CheckResult, result } from "./result.js";
 
 export interface PortFacts {
@@ -11,13 +12,16 @@ export interface PortFacts {
   readonly restrictsClients: boolean;
 }
 
-const loopback = /^https?:\/\/(localhost|127(\.\d+){3}|\[::1\])(:|$)/i;
-
 export function checkPeerPort({ members, argumentsOf, restrictsClients }: PortFacts): readonly CheckResult[] {
   const needsCertificate = (member: ReportedMember): boolean =>
     member.clientUrls.some((url) => url.startsWith("https:")) && verifiesClients(argumentsOf(member));
   if (!restrictsClients && !members.some(needsCertificate)) return [];
-  const open = members.filter((member) => member.peerUrls.some((url) => isOpen(url, argumentsOf(member))));
+  const open = members.filter((member) => {
+    const words = argumentsOf(member);
+    // A member may listen on more addresses than it advertises. Of Go etcd, only the command line shows that.
+    const urls = [...member.peerUrls, ...(flagValue(words, "listen-peer-urls")?.split(",") ?? [])];
+    return member.probe.view?.security?.isPeerPortOpen === true || urls.some((url) => isOpen(url, words));
+  });
   if (open.length === 0) return [];
   const message = `Clients need credentials, but the peer port of ${open.map(nameOf).join(", ")} asks for none. Whoever reaches it can read and write all keys.`;
   const text = "Require certificates between the members (docs/operations/security.md#secure-the-peer-port).";
@@ -26,7 +30,7 @@ export function checkPeerPort({ members, argumentsOf, restrictsClients }: PortFa
 
 /** A port with TLS counts as open only if the command line shows that it is. */
 function isOpen(url: string, words: readonly string[]): boolean {
-  if (loopback.test(url)) return false;
+  if (isLoopbackUrl(url)) return false;
   if (url.startsWith("http:")) return true;
   return url.startsWith("https:") && isGiven(words, "peer-auto-tls") && !isGiven(words, "peer-cert-file");
 }

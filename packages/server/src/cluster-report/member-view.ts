@@ -46,6 +46,7 @@ export function trackMemberView(member: Member): () => MemberView {
       progress: member.progress?.(),
       resources: member.metrics.resources(),
       settings: member.metrics.settings,
+      security: member.metrics.security(),
       uptimeSeconds: member.metrics.uptimeSeconds(),
       connected: peers.filter(({ id }) => isActive(id)).map(({ id }) => String(id)),
       alarms: member.alarms.get(AlarmType.NONE).map(({ memberId, alarm }) => ({

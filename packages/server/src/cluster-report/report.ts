@@ -2,7 +2,8 @@
  * `/console/cluster.json`: what every member says about itself, collected without consensus, so that it is available
  * during an outage. Members and `etcd console` both serve it. `api/src/diagnosis/cluster-state.ts` has its types.
  *  No user can sign in without a quorum, so the report needs no token. It holds only what each member's `/metrics` and
- *  `/debug/vars` show to everyone, and the code of a failed backup. Names and URLs are included only where the member
+ *  `/debug/vars` show to everyone, the code of a failed backup, the issuers of its certificates, and digests of its CA
+ *  files and revocation lists. Names and URLs are included only where the member
  *  list is open to the caller.
  */
 

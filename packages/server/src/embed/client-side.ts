@@ -10,6 +10,7 @@ import type { MemberBackup } from "./continuous-backup.js";
 import { serveWhileLeaderless } from "./leaderless-ports.js";
 import { recoveryAccess } from "./recovery-access.js";
 import { type ResourceSources, resourceMeter, type TlsInUse } from "./resource-rows.js";
+import { securityMeter } from "./security-view.js";
 
 export interface ClientSideParts {
   readonly access: ClientAccess;
@@ -43,6 +44,7 @@ export class ClientSide {
       return { "client-connections": busy, "address-connections": busiestAddress, "peer-connections": peers };
     };
     member.metrics.resources = resourceMeter(env, config, member, { tls: tlsInUse, connections });
+    member.metrics.security = securityMeter(config, tlsInUse);
     const startedMs = env.clock.now();
     member.metrics.uptimeSeconds = () => Math.floor((env.clock.now() - startedMs) / 1000);
     this.#serveWhileLeaderless = () => serveWhileLeaderless(env, config, member, withRoute);

@@ -6,7 +6,7 @@
  *  Families of the exposition are in `families.ts`.
  */
 
-import type { BackupView, ResourceUse, Settings } from "@etcd-ts/api";
+import type { BackupView, ResourceUse, SecurityView, Settings } from "@etcd-ts/api";
 import { allMethods } from "@etcd-ts/api";
 import { exponentialBounds, Histogram } from "./histogram.js";
 import { LabelledHistograms, LabelledNumbers } from "./labelled.js";
@@ -95,6 +95,7 @@ export class MemberMetrics {
   resources: () => readonly ResourceUse[] = () => [];
   uptimeSeconds: () => number = () => 0;
   settings: Settings = {};
+  security: () => SecurityView | undefined = () => undefined;
 
   /** `with(quota, resource)`, and for violations `with(quota, mode)`. */
   quotas: Readonly<Record<"used" | "limits" | "violations", LabelledNumbers>> = {

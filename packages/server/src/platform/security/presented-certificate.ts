@@ -33,6 +33,6 @@ function nameOf(certificate: Certificate): string {
   return oneLine(commonNameOf(certificate) || (certificate.x509.subject ?? ""));
 }
 
-function oneLine(name: string): string {
+export function oneLine(name: string): string {
   return shortened(name.replaceAll("\n", ", "), nameLengthMax);
 }

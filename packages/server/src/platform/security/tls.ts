@@ -75,7 +75,7 @@ function fromFiles<Options>(
   };
 }
 
-function verifiesClients(files: TlsFiles): boolean {
+export function verifiesClients(files: TlsFiles): boolean {
   return files.clientCertAuth || files.trustedCaFile !== "";
 }
 
