@@ -15,6 +15,7 @@ import { checkPreferredLeader } from "./preferred-leader.js";
 import { checkProgress } from "./progress.js";
 import { checkReplicas } from "./replicas.js";
 import { checkCertificates } from "./resources.js";
+import type { CheckResult } from "./result.js";
 import { type Survey, surveyCluster } from "./survey.js";
 import { askForClients, checkClientCertificates, checkPeerTrust, showsRestriction } from "./trust.js";
 import { checkTrustDifferences } from "./trust-differences.js";
@@ -51,6 +52,8 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
   const isSilent = viewsIn(state).length === 0;
   const validities = checkCertificates(certificates, context, nowMs);
   const trust = isSilent ? [] : checkPeerTrust(state);
+  // No line may read as an approval of certificates that the members refuse.
+  const isShown = ({ severity }: CheckResult): boolean => severity !== "ok" || trust[0]?.severity !== "warning";
   const condition = isSilent ? [] : [...checkMetrics(measured, context, nowMs), ...checkVersions(state.members)];
   const results = [
     ...checkIdentity(survey),
@@ -63,10 +66,9 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
     ...condition.filter(({ check }) => !availability.some((each) => each.check === check)),
     ...checkPreferredLeader(context),
     ...checkReplicas(state.members, measured),
-    // Dates that are in order must not read as an approval of certificates that the members refuse.
-    ...(isSilent ? [] : validities.filter(({ severity }) => severity !== "ok" || trust[0]?.severity !== "warning")),
+    ...(isSilent ? [] : validities.filter(isShown)),
     ...trust,
-    ...checkTrustDifferences(state.members),
+    ...checkTrustDifferences(state.members).filter(isShown),
     ...checkClientCertificates(clients, nowMs),
     ...checkPeerPort({
       members: state.members,
