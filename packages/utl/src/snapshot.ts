@@ -8,6 +8,7 @@ import {
   type Invocation,
   ProgressBar,
   parsePastTime,
+  shownUrl,
   stringFlag,
   textOf,
 } from "@etcd-ts/cli";
@@ -241,6 +242,10 @@ async function restore(env: ToolEnv, { args, flags, io }: Invocation): Promise<v
     await writeRestoredHistory(env.disk, `${dataDir}/member`, { ...backup, history: backup.history.id });
   for (const warning of backup?.warnings ?? []) env.logger.log("warn", warning, { revision });
   const fields = backup === undefined ? {} : backupFields(backup);
+  // Go's etcdutl logs these lines too, and etcd's own tests wait for them.
+  const initial = parseInitialCluster(options.initialCluster);
+  for (const [member, urls] of initial.kind === "invalid" ? [] : initial.cluster)
+    env.logger.log("info", "added member", { name: member, "added-peer-peer-urls": urls.map(shownUrl) });
   env.logger.log("info", "restored snapshot", { path: file, "data-dir": dataDir, revision, ...fields });
   if (backup !== undefined) io.out(summaryOf(backup));
   io.out(`${revisionText(bump, revision, bumpRevision)}\n`);

@@ -27,6 +27,7 @@ export const exceptions: Readonly<Record<string, Exception>> = {
   TestCtlV3DefragOffline: { reason: `${database}, by Go's etcdutl`, instead: "tests/long/etcdutl.test.ts" },
   TestBreakConsistentIndexNewerThanSnapshot: { reason: database, instead: "packages/server/src/start" },
   TestForceNewCluster_MemberCount: { reason: `${database}, at its end`, instead: "TestForceNewCluster" },
+  TestForceNewCluster_BackendConsistentIndexAheadOfWAL: { reason: database, instead: "TestForceNewCluster" },
   TestEtctlutlMigrate: { reason: `${database}, by Go's etcdutl`, instead: "tests/long/etcdutl.test.ts" },
   TestDowngradeUpgradeClusterOf1: unconverted,
   TestDowngradeUpgrade2InClusterOf3: unconverted,
