@@ -169,14 +169,14 @@ test("control characters in a rule or a key reach neither a terminal nor a log",
   }
 });
 
-test("a certificate grants no permission to a WebSocket that was opened before authentication was enabled", async () => {
+test("a WebSocket that was opened before authentication was enabled has only the rights of its certificate's user", async () => {
   const [put, acquire] = [await openWebSocket("kv/put"), await openWebSocket("lock/lock")];
-  for (const user of ["root", "ci"]) {
-    await admin.auth.userAdd(user, undefined);
-    await admin.auth.userGrantRole(user, "root");
-  }
+  for (const user of ["root", "ci"]) await admin.auth.userAdd(user, undefined);
+  await admin.auth.userGrantRole("root", "root");
+  await admin.auth.roleAdd("writer");
+  await admin.auth.roleGrantPermission("writer", { type: "READWRITE", key: "k" });
+  await admin.auth.userGrantRole("ci", "writer");
   await admin.auth.enable();
-  await ci.kv.put("k", "");
-  expect(await put({ key: btoa("k") })).toContain("user name is empty");
-  expect(await acquire({ name: btoa("n") })).toContain("user name is empty");
+  expect(await put({ key: btoa("k") })).toContain("revision");
+  expect(await acquire({ name: btoa("n") })).toContain("permission denied");
 });

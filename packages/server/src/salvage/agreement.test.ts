@@ -85,7 +85,8 @@ const directory = (text, log = {}, tables = undefined) => ({
   runs: [logOf("|"), logOf(text, log)],
   database: tables && { tables },
 });
-const applied = (index, term, isUnverified = false) => directory("|", {}, { applied: { index, term }, isUnverified });
+const applied = (index, term, isUnverified = false, rows = {}) =>
+  directory("|", {}, { applied: { index, term }, isUnverified, isLost: () => false, get: (_, name) => rows[name] });
 
 test.each([
   ["the same cluster id", directory("23|", { metadata: ofCluster(1n) }, { owner: ofCluster(1n) }), undefined],
@@ -111,4 +112,10 @@ test.each([
 
 test("two databases that have applied different terms at one index are refused", () => {
   expect(() => refuseStrangers([applied(9, 2), applied(9, 3)])).toThrow("different entries");
+});
+
+test.each(["recovery", "restore"])("two databases that differ in the row of a %s are refused", (name) => {
+  const jumped = applied(12, 3, false, { [name]: Uint8Array.of(1) });
+  expect(() => refuseStrangers([applied(9, 2), jumped])).toThrow("lies between them");
+  expect(() => refuseStrangers([jumped, jumped])).not.toThrow();
 });
