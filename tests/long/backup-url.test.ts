@@ -108,7 +108,6 @@ test("a member that is stopped ships its last write", async () => {
 test.each([
   [{ "backup-url": "ftp://127.0.0.1/a" }, "cannot use --backup-url: a backup URL is"],
   [{ "backup-url": "unused", "backup-recipient": "age1" }, "recipient 1 is not a public key"],
-  [{ "abandon-history": "0123abcd" }, "--abandon-history needs --backup-url or --backup-dir"],
   [{ "abandon-history": "all", "backup-url": "unused" }, "--abandon-history takes ids"],
   [{ "backup-recipient": "age1" }, "--backup-recipient needs --backup-url"],
   [{ "backup-url": "unused", "backup-dir": "unused" }, "cannot be combined with --backup-dir"],

@@ -210,6 +210,7 @@ test("founders without a store do not found a cluster beside a member that has b
   }
   await keeper.stop();
   keeper.start({ ...flags, "abandon-history": history });
-  await Promise.all([keeper, ...others.map((node) => node.start())].map((node) => node.ready()));
+  for (const node of others) node.start({ "abandon-history": history });
+  await Promise.all(nodes.map((node) => node.ready()));
   expect(await keeper.value()).toBeUndefined();
 });

@@ -13,7 +13,6 @@ export function backupSettingsFault(values: FlagValues): string | undefined {
     return "--backup-url cannot be combined with --backup-copy-command";
   if (!hasUrl && values.get("backup-recipient").length > 0) return "--backup-recipient needs --backup-url";
   const abandoned = values.get("abandon-history");
-  if (abandoned.length > 0 && !hasUrl && !hasDirectory) return "--abandon-history needs --backup-url or --backup-dir";
   if (abandoned.some((id) => !/^[0-9a-f]{8}$/.test(id)))
     return '--abandon-history takes ids of eight hexadecimal digits, as "etcdctl backup list" shows them';
   if (values.get("restore-from") === "") {

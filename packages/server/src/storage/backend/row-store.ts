@@ -6,7 +6,9 @@
 import type { Database } from "../../database.js";
 
 /** Its members are described at `Database`. */
-export interface RowStore extends Required<Omit<Database, "format" | "integrity" | "leaves">> {
+export interface RowStore extends Required<Omit<Database, "format" | "integrity" | "leaves" | "stage">> {
+  /** `Required` would drop its `undefined` for a program that is compiled without `exactOptionalPropertyTypes`. */
+  readonly stage: Database["stage"];
   damaged(finding: string): Error;
 }
 
