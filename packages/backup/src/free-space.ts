@@ -1,7 +1,7 @@
 /** A member keeps the scratch files of its backups on its own disk, which they must not fill. */
 
-import { type StatsFs, statfsSync } from "node:fs";
 import { dirname } from "node:path";
+import { type DiskRoom, diskRoomAt, diskRoomOf } from "./disk-room.js";
 import { BackupError } from "./error.js";
 import { copyFile, stat, statfs } from "./files.js";
 
@@ -14,15 +14,11 @@ const checkIntervalBytes = 1 << 20;
  * the event loop, so it is only for the scratch directory.
  */
 export function roomBytes(path: string): number {
-  try {
-    return roomOf(statfsSync(path));
-  } catch {
-    return Number.POSITIVE_INFINITY;
-  }
+  return roomOf(diskRoomAt(path));
 }
 
-function roomOf({ blocks, bavail, bsize }: StatsFs): number {
-  return blocks > 0 ? bavail * bsize - reserveBytes : Number.POSITIVE_INFINITY;
+function roomOf(room: DiskRoom | undefined): number {
+  return room === undefined ? Number.POSITIVE_INFINITY : room.freeBytes - reserveBytes;
 }
 
 /** Returns a function that takes the size of the growing file at `path`, and rejects once there is no room for more. */
@@ -55,6 +51,6 @@ export async function copyIfRoom(from: string, to: string): Promise<void> {
 }
 
 async function requireRoom(path: string, sizeBytes: number): Promise<void> {
-  if ((await statfs(dirname(path)).then(roomOf, () => Number.POSITIVE_INFINITY)) >= sizeBytes) return;
+  if (roomOf(await statfs(dirname(path)).then(diskRoomOf, () => undefined)) >= sizeBytes) return;
   throw new BackupError(`no space left for ${path}: a backup leaves ${reserveBytes} bytes free on its disk`);
 }

@@ -7,6 +7,8 @@ import { freeBytesMin } from "../storage/backend/commit-room.js";
 export interface DiskAmounts {
   readonly bytes: Amounts | undefined;
   readonly inodes: Amounts | undefined;
+  /** The member can write these too, although they count as used. A disk that has only them left is low, and not exhausted. */
+  readonly rootOnlyBytes?: number;
 }
 
 /** What a disk holds. */
@@ -23,19 +25,29 @@ const growthShareMax = 1 / 20;
 /** A member creates only a few files at a time: WAL segments, a second database, a checkpoint. */
 export const spareFiles = { needed: 32, minimum: 4 } as const;
 
-export function diskRows(disk: "data" | "wal", { bytes, inodes }: DiskAmounts, contents: DiskContents): ResourceUse[] {
+export function diskRows(disk: "data" | "wal", amounts: DiskAmounts, contents: DiskContents): ResourceUse[] {
+  const { bytes, inodes, rootOnlyBytes = 0 } = amounts;
   return [
-    ...(bytes ? [resourceUse(`${disk}-disk-bytes`, { ...bytes, ...needsOf(contents, bytes.limit) })] : []),
+    ...(bytes
+      ? [resourceUse(`${disk}-disk-bytes`, { ...bytes, ...needsOf(contents, bytes.limit, rootOnlyBytes) })]
+      : []),
     ...(inodes ? [resourceUse(`${disk}-disk-inodes`, { ...inodes, ...spareFiles })] : []),
   ];
 }
 
-function needsOf({ database, walBytesMax = 0 }: DiskContents, diskBytes: number): Pick<Amounts, "needed" | "minimum"> {
+function needsOf(
+  { database, walBytesMax = 0 }: DiskContents,
+  diskBytes: number,
+  rootOnlyBytes: number,
+): Pick<Amounts, "needed" | "minimum"> {
   // The database refuses a commit that might leave less than `freeBytesMin`, and a few large writes take as much.
   const minimum = database === undefined ? freeBytesMin : 2 * freeBytesMin;
   // The WAL may fill a small disk up to its own reserve again and again, and that is no shortage.
   const reserveBytes = Math.max(minimum, logReserveBytes(walBytesMax) / 2);
   const workingBytes = minimum + reserveBytes + (database?.sizeBytes ?? 0) * copyBytesPerByte;
   const grownBytes = workingBytes + walBytesMax + (database?.growthBytes ?? 0);
-  return { minimum, needed: Math.ceil(Math.max(workingBytes, Math.min(grownBytes, diskBytes * growthShareMax))) };
+  return {
+    minimum: minimum - rootOnlyBytes,
+    needed: Math.ceil(Math.max(workingBytes, Math.min(grownBytes, diskBytes * growthShareMax))),
+  };
 }

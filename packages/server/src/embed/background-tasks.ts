@@ -8,6 +8,7 @@ import { SpaceSurvey } from "../maintenance/space-survey.js";
 import type { Member } from "../member/member.js";
 import { autoMaintenance } from "./auto-maintenance.js";
 import { isolatedBackups } from "./isolated-backups.js";
+import { RootReserveMonitor } from "./root-reserve.js";
 import { scheduledBackups } from "./scheduled-backup.js";
 
 /** Time after which a full backup is followed by another. */
@@ -24,12 +25,15 @@ export function backgroundTasks(env: Env, config: MemberConfig, member: Member):
   const scrubber = scrubberOf(member, config);
   const keeper = new DatabaseKeeper(member);
   const maintenance = autoMaintenance(env, config, member);
+  const { dataDir, walDir } = config;
+  const reserve = new RootReserveMonitor(member, walDir === undefined ? [dataDir] : [dataDir, walDir]);
   return {
     start: () => {
       maintenance?.start();
       backups?.start();
       if (!config.memory) scrubber.start();
       if (!config.memory) keeper.start();
+      if (!config.memory) reserve.start();
       if (config.metricsLargestPrefixes > 0) survey.start();
     },
     stop: async () => {
@@ -37,6 +41,7 @@ export function backgroundTasks(env: Env, config: MemberConfig, member: Member):
       survey.stop();
       scrubber.stop();
       keeper.stop();
+      reserve.stop();
       await backups?.stop();
     },
   };

@@ -1,20 +1,25 @@
 /** How full the file system of a directory is. */
 
 import { statfsSync, statSync } from "node:fs";
+import { diskRoomOf } from "@etcd-ts/backup/disk-room";
 
 export interface DiskUse {
   readonly device: number;
   /** Each is undefined where the file system does not count it. Blocks that are reserved for root count as used. */
   readonly bytes: { readonly used: number; readonly limit: number } | undefined;
   readonly inodes: DiskUse["bytes"];
+  /** So many of the bytes that count as used can still be written, because this process runs as root. */
+  readonly rootOnlyBytes: number;
 }
 
 /** Undefined if the directory cannot be examined. */
 export function diskUseAt(directory: string): DiskUse | undefined {
   try {
-    const { blocks, bavail, bsize, files, ffree } = statfsSync(directory);
-    const bytes = useOf({ limit: blocks * bsize, free: bavail * bsize });
-    return { device: statSync(directory).dev, bytes, inodes: useOf({ limit: files, free: ffree }) };
+    const stats = statfsSync(directory);
+    const { totalBytes = 0, freeBytes = 0, rootOnlyBytes = 0 } = diskRoomOf(stats) ?? {};
+    const bytes = useOf({ limit: totalBytes, free: freeBytes - rootOnlyBytes });
+    const inodes = useOf({ limit: stats.files, free: stats.ffree });
+    return { device: statSync(directory).dev, bytes, inodes, rootOnlyBytes };
   } catch {
     return undefined;
   }

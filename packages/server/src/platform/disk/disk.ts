@@ -3,9 +3,9 @@
 import fs from "node:fs";
 import { dirname, resolve } from "node:path";
 import { concatBytes } from "@etcd-ts/api";
+import { diskRoomAt } from "@etcd-ts/backup/disk-room";
 import { tryLock, unlock } from "fs-native-extensions";
 import { type Disk, DiskError, type DiskFile, type DiskLock, type OnSynced, type OpenMode } from "../../env.js";
-import { diskFreeBytes } from "../lmdb/lmdb-commit.js";
 import {
   append,
   callOffLoop,
@@ -68,16 +68,11 @@ export class NodeDisk implements Disk {
   }
 
   freeBytes(path: string): number | undefined {
-    return diskFreeBytes(path);
+    return diskRoomAt(path)?.freeBytes;
   }
 
   totalBytes(path: string): number | undefined {
-    try {
-      const { blocks, bsize } = fs.statfsSync(path);
-      return blocks > 0 ? blocks * bsize : undefined;
-    } catch {
-      return undefined;
-    }
+    return diskRoomAt(path)?.totalBytes;
   }
 
   device(path: string): number | undefined {

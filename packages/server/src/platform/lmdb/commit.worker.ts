@@ -5,6 +5,7 @@
 
 import { join } from "node:path";
 import { parentPort, workerData } from "node:worker_threads";
+import { diskRoomAt } from "@etcd-ts/backup/disk-room";
 import { type Database, open } from "lmdb";
 import { BatchWriter } from "../../storage/backend/batch.js";
 import { BufferPool } from "../../storage/backend/buffer-pool.js";
@@ -15,7 +16,7 @@ import { scrubBlocks } from "../../storage/blocks/scrub.js";
 import { writeBlocks } from "../../storage/blocks/tree-writer.js";
 import { nodeCodec } from "../encoding/lz4.js";
 import type { WorkerData, WorkerRequest, WorkerResponse, WorkerResults } from "./commit-worker.js";
-import { checkSpace, commitBatch, diskFreeBytes, SpaceShortage, type TableStats } from "./lmdb-commit.js";
+import { checkSpace, commitBatch, SpaceShortage, type TableStats } from "./lmdb-commit.js";
 import { LmdbPreloader } from "./lmdb-preloader.js";
 
 const { gate, directory, tableNames, maxDbs, mapSize, freeMin }: WorkerData = workerData;
@@ -80,7 +81,7 @@ function commit({
   const written =
     before === undefined
       ? { batch, root: undefined }
-      : writeBlocks(source, before, batch, { output, isStaged, removal, freeBytes: diskFreeBytes(directory) });
+      : writeBlocks(source, before, batch, { output, isStaged, removal, freeBytes: diskRoomAt(directory)?.freeBytes });
   const encodeMs = performance.now() - beganMs;
   checkSpace(written.batch, lmdb, { directory, freeMin });
   const { changeMs, writeMs } = commitBatch(written.batch, lmdb);

@@ -1,6 +1,6 @@
 /** One transaction of LMDB, as the event loop and the commit worker make it. Batches are described in backend/batch.ts. */
 
-import { statfsSync } from "node:fs";
+import { diskRoomAt } from "@etcd-ts/backup/disk-room";
 import type { Batch, Committed } from "../../database.js";
 
 export type CommitTimes = NonNullable<Committed["took"]>;
@@ -45,23 +45,13 @@ export function checkSpace(
       at += size;
     }
   }
-  const free = diskFreeBytes(directory);
+  const free = diskRoomAt(directory)?.freeBytes;
   if (free === undefined || free >= bytes + operations * pageSize + freeMin) return;
   const treePages = tables
     .map((table) => table.getStats() as TableStats)
     .reduce((sum, { treeBranchPageCount, treeLeafPageCount }) => sum + treeBranchPageCount + treeLeafPageCount, 0);
   const needed = bytes + Math.min(operations, treePages) * pageSize + freeMin;
   if (free < needed) throw new SpaceShortage(`${free} bytes are free of ${needed}`);
-}
-
-/** For this user; undefined where the file system does not report it. */
-export function diskFreeBytes(directory: string): number | undefined {
-  try {
-    const { blocks, bavail, bsize } = statfsSync(directory);
-    return blocks > 0 ? bavail * bsize : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 /** A table as batches change it. */

@@ -12,6 +12,7 @@ import { constants } from "node:fs";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { assert } from "@etcd-ts/api";
+import { diskRoomAt } from "@etcd-ts/backup/disk-room";
 import { type Database as LmdbTable, open, type RootDatabase, type RootDatabaseOptions, type Transaction } from "lmdb";
 import {
   type Batch,
@@ -38,7 +39,7 @@ import { callOffLoop, offLoopCalls, unlessMissing } from "../disk/file-calls.js"
 import { CommitThread } from "./commit-thread.js";
 import { FetchSize } from "./fetch-size.js";
 import { FetchThreads } from "./fetch-threads.js";
-import { checkSpace, commitBatch, diskFreeBytes, type TableStats } from "./lmdb-commit.js";
+import { checkSpace, commitBatch, type TableStats } from "./lmdb-commit.js";
 import { databaseError } from "./lmdb-errors.js";
 import { checkLmdbFiles, dataFile } from "./lmdb-files.js";
 import { availableAddressSpace, checkAddressSpace, initialMapSize } from "./lmdb-map-size.js";
@@ -434,7 +435,7 @@ class LmdbDatabase implements RawLmdb {
   }
 
   diskFreeBytes(): number | undefined {
-    return diskFreeBytes(this.#directory);
+    return diskRoomAt(this.#directory)?.freeBytes;
   }
 
   refresh(): void {

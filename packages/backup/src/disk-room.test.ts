@@ -1,0 +1,26 @@
+import { expect, test } from "vitest";
+import { diskRoomAt, diskRoomOf } from "./disk-room.js";
+
+const ext4 = { type: 0xef53, bsize: 4096, blocks: 1_000_000, bfree: 54_096, bavail: 0 };
+
+test("root can write to the blocks that ext4 reserves for it, but not to those that ext4 keeps for itself", () => {
+  const reserve = 50_000 * 4096;
+  expect(diskRoomOf(ext4, true)).toEqual({ totalBytes: 4_096_000_000, freeBytes: reserve, rootOnlyBytes: reserve });
+  expect(diskRoomOf({ ...ext4, bfree: 4096 }, true)?.freeBytes).toBe(0);
+  expect(diskRoomOf({ ...ext4, blocks: 10_000, bfree: 700 }, true)?.freeBytes).toBe(500 * 4096);
+});
+
+test("other users, and root on other file systems, can write only what is available to all", () => {
+  expect(diskRoomOf(ext4, false)?.freeBytes).toBe(0);
+  expect(diskRoomOf({ ...ext4, type: 0x6969, bavail: 7 }, true)?.freeBytes).toBe(7 * 4096);
+});
+
+test("blocks are counted in frsize where Node gives it", () => {
+  const mount = { type: 0x65735546, bsize: 1 << 20, frsize: 4096, blocks: 25_600, bfree: 6400, bavail: 6400 };
+  expect(diskRoomOf(mount, true)).toEqual({ totalBytes: 100 << 20, freeBytes: 25 << 20, rootOnlyBytes: 0 });
+});
+
+test("the space is unknown where a file system counts no blocks, or cannot be asked", () => {
+  expect(diskRoomOf({ ...ext4, blocks: 0 }, true)).toBeUndefined();
+  expect(diskRoomAt("/no/such/directory")).toBeUndefined();
+});
