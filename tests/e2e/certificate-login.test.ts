@@ -123,3 +123,27 @@ test("etcd console acts as its certificate's user only behind its token", async 
   ])
     expect((await read(path)).status).toBe(403);
 }, 60_000);
+
+test("calls with a certificate or a simple token succeed while an administrator changes other users", async () => {
+  const admin = new EtcdClient({ endpoints: [member.endpoint], tls, timeoutMs: 60_000 });
+  onTestFinished(() => admin.close());
+  await admin.auth.roleAdd("writer");
+  await admin.auth.roleGrantPermission("writer", { key: "a", rangeEnd: "c", type: "READWRITE" });
+  await admin.auth.userAdd("writer", "secret");
+  await admin.auth.userGrantRole("writer", "writer");
+  let isChanging = true;
+  const changes = (async () => {
+    for (let count = 0; isChanging; count++) await admin.auth.userAdd(`other-${count}`, undefined);
+  })();
+  const { token } = await admin.auth.authenticate("writer", "secret");
+  const before = (await admin.kv.put("b", "0")).header.revision;
+  // The gateway repeats nothing, as the SDK would.
+  const puts = [{}, { authorization: token }].flatMap((headers) =>
+    Array.from({ length: 40 }, () => post("kv/put", { key: btoa("b"), value: btoa("1") }, headers)),
+  );
+  const results = new Set(await Promise.all(puts));
+  isChanging = false;
+  await changes;
+  expect(results).toEqual(new Set(["served"]));
+  expect((await admin.kv.put("b", "0")).header.revision).toBe(before + 81);
+});

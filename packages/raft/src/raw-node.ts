@@ -118,9 +118,15 @@ export class RawNode {
   /**
    * Proposes a change of the configuration. If another one is not yet applied, or the change does not fit a joint
    * configuration, an empty entry takes its place in the log and this method still returns undefined.
+   * `following` is the data of normal entries that travel with the change, and come right after it in the log.
    */
-  proposeConfChange(change: ConfChange | ConfChangeV2): StepRefusal | undefined {
-    return this.#propose([confChangeEntry(change)]);
+  proposeConfChange(change: ConfChange | ConfChangeV2, following: readonly Uint8Array[] = []): StepRefusal | undefined {
+    return this.#propose([confChangeEntry(change), ...following.map((data) => ({ type: EntryType.normal, data }))]);
+  }
+
+  /** Whether this node leads, and would put an empty entry in the place of a change until an earlier one is applied. */
+  get hasUnappliedConfChange(): boolean {
+    return this.#raft.pendingConfIndex > this.#raft.log.applied;
   }
 
   #propose(proposed: readonly Pick<Entry, "type" | "data">[]): StepRefusal | undefined {

@@ -5,7 +5,7 @@
  *  Source: etcd server/auth/store.go AuthInfoFromCtx, AuthInfoFromTLS, server/etcdserver/v3_server.go Authenticate.
  */
 
-import { auth, messageBytes } from "@etcd-ts/api";
+import { auth, equalBytes, messageBytes } from "@etcd-ts/api";
 import { encodeInternalAuthenticateRequest, sizeInternalAuthenticateRequest } from "@etcd-ts/api/etcdserverpb";
 import { shortened } from "@etcd-ts/cli";
 import type { AuthTable, Sender } from "@etcd-ts/store";
@@ -44,6 +44,8 @@ export interface Credentials {
   readonly isMember?: boolean;
 }
 
+type PasswordHash = ReturnType<AuthTable["passwordHash"]>;
+
 export type Hashed = { readonly password: ""; readonly hashedPassword: string };
 export type Login = { readonly token: string; readonly revision: number } | Refused;
 
@@ -51,7 +53,7 @@ export type Login = { readonly token: string; readonly revision: number } | Refu
 export const nobody: Sender = { username: "", authRevision: 0 };
 const authenticateCodec = { size: sizeInternalAuthenticateRequest, encode: encodeInternalAuthenticateRequest };
 const bearer = "Bearer ";
-/** A login fails only if users or roles change during this many password comparisons in a row. */
+/** A login fails only if its password is changed during this many comparisons in a row. */
 const attemptsMax = 10;
 
 export class Authentication {
@@ -105,17 +107,16 @@ export class Authentication {
     if (refusal !== undefined) return { refusal };
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       if (!table.isEnabled) return { refusal: "authNotEnabled" };
-      const authRevision = table.revision;
+      const compared = table.passwordHash(name);
       const refused = await this.#refusePassword(name, password, request);
       if (refused !== undefined) return refused;
       const outcome = await this.#ports.propose(
         messageBytes(authenticateCodec, { name, simpleToken: tokens.newPrefix() }),
       );
       if (outcome.kind !== "auth") return { refusal: refusalOf(outcome) };
-      // A change meanwhile may have been of this very password.
-      if (table.revision !== authRevision) continue;
+      if (!isSameHash(table.passwordHash(name), compared)) continue;
       const assigned = auth.authenticate.response.decode(outcome.response).token;
-      const issued = await tokens.issue({ username: name, authRevision }, assigned);
+      const issued = await tokens.issue({ username: name, authRevision: table.revision }, assigned);
       return "refusal" in issued ? issued : { ...issued, revision: outcome.revision };
     }
     return { refusal: "authOldRevision" };
@@ -156,6 +157,16 @@ export class Authentication {
   }
 }
 
+/**
+ * The sender with which a write is repeated that a change of users or roles has overtaken. A change can revoke a token,
+ * so a token vouches only for the present revision. No change affects whom a certificate names. Its write gets a revision
+ * that is never old, and apply judges it by the user's permissions at that moment, however many changes follow each other.
+ */
+export function renewedSender(caller: Sender | undefined, call: Pick<Credentials, "header">): Sender | undefined {
+  if (caller === undefined || caller.username === "" || tokenOf(call) !== undefined) return caller;
+  return { username: caller.username, authRevision: Number.MAX_SAFE_INTEGER };
+}
+
 /** A certificate grants no permissions to a call that its holder makes for somebody else. */
 export function isRelayed(call: Pick<Credentials, "header">): boolean {
   return call.header(relayedMetadata[0]) !== undefined;
@@ -172,6 +183,10 @@ export function clientName(caller: Sender | undefined, { peer }: Pick<Credential
 export function tokenOf(call: Pick<Credentials, "header">): string | undefined {
   const token = call.header("token") ?? call.header("authorization");
   return token?.startsWith(bearer) ? token.slice(bearer.length) : token;
+}
+
+function isSameHash(one: PasswordHash, other: PasswordHash): boolean {
+  return one instanceof Uint8Array && other instanceof Uint8Array && equalBytes(one, other);
 }
 
 function refusalOf(outcome: ProposalOutcome): Refusal {

@@ -17,6 +17,8 @@ import { type Candidate, type ChangeKind, planStep, surplusVoters } from "./plan
 
 type Waiting = Pick<AutoMembershipView, "waitingFor" | "waitingCode">;
 
+const membersChanged: Refusal = { code: 10, message: "the members have changed since the step was planned" };
+
 export class Reconciler {
   readonly #parts: JoinParts;
   readonly #running: RunningMember;
@@ -139,8 +141,16 @@ export class Reconciler {
     const ended = new Promise<Refusal | undefined>((resolve) => {
       end = resolve;
     });
-    const withdraw = member.proposeConfChange(change, (outcome) =>
-      end(outcome.kind === "refused" ? outcome.reason : undefined),
+    const roster = (): string =>
+      member.membership
+        .members()
+        .map(({ id, isLearner, peerUrls }) => [id, isLearner, peerUrls])
+        .join();
+    const planned = roster();
+    const withdraw = member.proposeConfChange(
+      change,
+      (outcome) => end(outcome.kind === "refused" ? outcome.reason : undefined),
+      () => (roster() === planned ? undefined : membersChanged),
     );
     const giveUp = (refusal: Refusal): void => {
       withdraw();

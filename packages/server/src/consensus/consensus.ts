@@ -26,6 +26,7 @@ import { schedulerOf } from "../scheduler/scheduler.js";
 import { AppliedWaits } from "./applied-waits.js";
 import { Applier, type ConfChangeOutcome } from "./applier.js";
 import { Campaigns } from "./campaigns.js";
+import { type ConfChangeCheck, ConfChanges } from "./conf-changes.js";
 import { confChangesBetween } from "./conf-difference.js";
 import type { ForcedElection } from "./forced-election.js";
 import { HeartbeatStamps, unstamped } from "./heartbeat-stamps.js";
@@ -66,6 +67,7 @@ export class Consensus {
   readonly #reads: ReadIndexLoop;
   readonly #appliedWaits = new AppliedWaits();
   readonly #proposals: Proposals;
+  readonly #confChanges: ConfChanges;
   readonly #retention: LogRetention;
   readonly #ticker: Ticker;
   readonly #campaigns: Campaigns;
@@ -93,6 +95,7 @@ export class Consensus {
     this.#reads = this.#makeReads();
     this.leadership = this.#makeLeadership();
     this.#proposals = this.#makeProposals();
+    this.#confChanges = this.#makeConfChanges();
     this.retries = this.#makeRetries();
     this.waits = this.#makeWaits();
     this.revocations = new PendingRevocations(parts.raft, this.applier);
@@ -139,6 +142,7 @@ export class Consensus {
     this.#reads.stop();
     this.#appliedWaits.stop();
     this.#proposals.stop();
+    this.#confChanges.stop();
     this.#ownRemoval.stop();
   }
 
@@ -219,8 +223,12 @@ export class Consensus {
    * Proposes a configuration change and waits, without a timeout, until it takes effect. Returns a function that
    * cancels the wait.
    */
-  proposeConfChange(change: Omit<ConfChange, "id">, done: (outcome: ConfChangeOutcome) => void): () => void {
-    const propose = (applied: typeof done): (() => void) => this.#proposals.proposeConfChange(change, applied);
+  proposeConfChange(
+    change: Omit<ConfChange, "id">,
+    done: (outcome: ConfChangeOutcome) => void,
+    refusal?: ConfChangeCheck,
+  ): () => void {
+    const propose = (applied: typeof done): (() => void) => this.#confChanges.propose({ change, refusal }, applied);
     const isOwnRemoval = change.type === ConfChangeType.removeNode && change.nodeId === this.#parts.memberId;
     return isOwnRemoval ? this.#ownRemoval.wait(propose, done) : propose(done);
   }
@@ -315,6 +323,7 @@ export class Consensus {
     this.#committedIndex = Math.max(this.#committedIndex, index);
     this.#lookForPeers();
     this.#proposals.snapshotInstalled();
+    this.#confChanges.snapshotInstalled();
     this.retries.snapshotInstalled(index);
     this.#retention.keeper.installed(index);
     this.#reads.applied(index);
@@ -341,6 +350,7 @@ export class Consensus {
     this.#lookForPeers();
     this.applier.jumpTo(this.applier.index, this.applier.term, confState);
     this.retries.databaseRepaired();
+    this.#confChanges.snapshotInstalled();
     // A skipped entry has no result, so the pending proposals time out now. The first call records the term.
     this.#proposals.tick(this.#parts.clock.now());
     this.#proposals.tick(Number.POSITIVE_INFINITY);
@@ -427,6 +437,7 @@ export class Consensus {
         entryBegins: (entry) => this.retries.entryBegins(entry),
         entryEnded: ({ index }, outcome) => {
           this.#proposals.entryApplied(machine.requestId);
+          this.#confChanges.entryApplied(machine.requestId);
           this.retries.entryEnded(index, machine.requestId, outcome, this.applier.appliedAtMs);
         },
         applied: (entry, outcome, ms) => {
@@ -434,7 +445,7 @@ export class Consensus {
           ports.entryApplied(entry, outcome, ms);
         },
         settle: (id, outcome) => ports.applied(id, outcome),
-        settleConfChange: (id, outcome) => this.#proposals.settleConfChange(id, outcome),
+        settleConfChange: (id, outcome) => this.#confChanges.settle(id, outcome),
         membershipChanged: (effect) => this.#membershipChanged(effect),
         termBegan: () => this.#termBegan(),
         progressed: (applied, appliedTerm, confState, bytes) => {
@@ -512,9 +523,17 @@ export class Consensus {
         if (ending === "failure") metrics.proposalsFailed++;
         this.#times.requested(field, ending, ms);
       },
-      // Until a new leader has applied the entries of earlier terms, Raft would replace the change with an empty entry.
-      takesConfChanges: () => this.#hasWorkingLeader,
       timeoutReason: (startedAt): Refusal => this.leadership.timeoutReason(startedAt),
+    });
+  }
+
+  #makeConfChanges(): ConfChanges {
+    return new ConfChanges({
+      ids: this.ids,
+      loop: this.#loop,
+      strayMs: this.electionTimeoutMs / 2,
+      appliedTerm: () => this.applier.term,
+      hasWorkingLeader: () => this.#hasWorkingLeader,
     });
   }
 
@@ -562,6 +581,7 @@ export class Consensus {
     this.#appliedWaits.tick(now);
     if (!this.#hasWorkingLeader) this.#leaderlessAtMs = now;
     this.#proposals.tick(now, this.#leaderlessAtMs);
+    this.#confChanges.tick(now);
     this.retries.tick(now);
     this.#retention.tick(now);
     this.#ports.ticked(now);

@@ -11,12 +11,14 @@
  * other proposal of an earlier term fails soon afterwards, because it can still arrive only if the old leader forwards
  * it.
  *
+ * Apply refuses a write, without any effect, if users or roles have changed since it was proposed. If its credentials
+ * still identify somebody, it is proposed again as that caller.
+ *
  * Source: etcd server/etcdserver/v3_server.go processInternalRaftRequestOnce.
  */
 
-import type { WriteId } from "@etcd-ts/api";
+import type { Reason, WriteId } from "@etcd-ts/api";
 import { encodeInternalRequest, type InternalField, sizeInternalRequest } from "@etcd-ts/api";
-import type { ConfChange } from "@etcd-ts/raft";
 import type { Outcome, Sender } from "@etcd-ts/store";
 import { SlabAllocator } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
@@ -25,7 +27,6 @@ import { type AppliedWrite, conflictOf } from "../retries/deduplicator.js";
 import { forgotten, refusedEarlier, type WriteResult } from "../retries/results.js";
 import { sizeInEntry, writeToEntry } from "../retries/write-id.js";
 import { waitLimits } from "../scheduler/limits.js";
-import type { ConfChangeOutcome } from "./applier.js";
 import type { PendingProposal } from "./proposal-queue.js";
 import type { RaftLoop } from "./raft-loop.js";
 import type { RequestIds } from "./request-ids.js";
@@ -48,6 +49,9 @@ export interface Writer {
   readonly attempt?: Attempt | undefined;
   /** Whether only the call's own deadline limits its wait for a leader. */
   readonly awaitsElection?: boolean;
+  readonly timeoutMs?: number | undefined;
+  /** The sender with which a write is proposed again after users or roles have changed; undefined if there is none. */
+  readonly renewedSender?: Sender | undefined;
 }
 
 export interface ProposalPorts {
@@ -67,8 +71,6 @@ export interface ProposalPorts {
   appliedAtMs(): number;
   /** A proposal has its result, or failed to get one, `ms` after its request came. */
   ended(field: InternalField, ending: "result" | "failure", ms: number): void;
-  /** Whether the leader, if there is one, can be expected to take a configuration change. */
-  takesConfChanges(): boolean;
   /** Why a proposal that raft has taken had no result in time. */
   timeoutReason(startedAt: number): Refusal;
 }
@@ -80,6 +82,13 @@ const lostWithLeader: ProposalOutcome = { kind: "failed", refusal: "timeoutDueTo
 
 interface Proposal extends Waiter<ProposalOutcome>, PendingProposal {
   readonly field: InternalField;
+  /** The request lies in `data` at this offset, and has this size. */
+  readonly requestAt: number;
+  readonly requestSize: number;
+  readonly sender: Sender;
+  readonly callerDone: ProposalDone;
+  /** When its request came. `startedAt` begins anew when it is proposed for a renewed sender. */
+  readonly arrivedAt: number;
   /** How many proposals this member had made, with this one. */
   readonly number: number;
   /** Undefined for the member's own proposals. */
@@ -90,22 +99,14 @@ interface Proposal extends Waiter<ProposalOutcome>, PendingProposal {
   mayRepeat: boolean;
 }
 
-interface AwaitedConfChange extends Waiter<ConfChangeOutcome> {
-  /** The term in which Raft accepted the change; undefined before that. */
-  term: number | undefined;
-}
-
-interface PendingConfChange {
-  readonly key: number;
-  readonly change: ConfChange;
+/** The user is empty in a write that was proposed before authentication was enabled. */
+function isOutdatedSender(reason: Reason): boolean {
+  return reason === "authOldRevision" || reason === "userEmpty";
 }
 
 export class Proposals {
   readonly #ports: ProposalPorts;
   readonly #waiting = new Waiters<ProposalOutcome, Proposal>(waitLimits.proposals);
-  readonly #confChanges = new Waiters<ConfChangeOutcome, AwaitedConfChange>(waitLimits.confChanges);
-  /** The members of `#confChanges` that Raft has not seen yet. */
-  #pendingConfChanges: PendingConfChange[] = [];
   /** The proposals in `#waiting` that have a write id, by the name of that id. */
   readonly #named = new Map<string, Proposal[]>();
   readonly #slab = new SlabAllocator(slabBytes);
@@ -140,6 +141,7 @@ export class Proposals {
     done: ProposalDone,
     startedAt: number = this.#ports.clock.now(),
     writer?: Writer,
+    arrivedAt: number = startedAt,
   ): void {
     const { loop, ids } = this.#ports;
     if (this.#stopped) return done({ kind: "failed", refusal: "stopped" });
@@ -157,15 +159,21 @@ export class Proposals {
     const idSize = id === undefined ? 0 : sizeInEntry(id);
     const data = this.#slab.allocate(idSize + size);
     if (id !== undefined) writeToEntry(id, data);
-    data.set(request, encodeInternalRequest(field, request.length, header, data, idSize));
+    const requestAt = encodeInternalRequest(field, request.length, header, data, idSize);
+    data.set(request, requestAt);
     const proposal: Proposal = {
       data,
       key: suffix,
       term: 0,
       isBound: false,
       startedAt,
+      arrivedAt,
       done: id === undefined ? done : this.#leavingName(id.name, suffix, done),
+      callerDone: done,
       field,
+      requestAt,
+      requestSize: request.length,
+      sender,
       number: ++this.#lastNumber,
       writer,
       mayRepeat: writer !== undefined || !loop.isLeader,
@@ -177,49 +185,15 @@ export class Proposals {
 
   #leavingName(name: string, key: number, done: ProposalDone): ProposalDone {
     return (outcome) => {
-      const named = this.#named.get(name) ?? [];
-      if (named.length <= 1) this.#named.delete(name);
-      else
-        this.#named.set(
-          name,
-          named.filter((other) => other.key !== key),
-        );
+      this.#leaveName(name, key);
       done(outcome);
     };
   }
 
-  /**
-   * Proposes a configuration change as soon as a leader accepts one. Waits without a timeout until it takes effect or
-   * that leader has failed. Returns a function that cancels the wait.
-   */
-  proposeConfChange(change: Omit<ConfChange, "id">, done: (outcome: ConfChangeOutcome) => void): () => void {
-    const { loop, ids, clock } = this.#ports;
-    if (loop.isSuspended || this.#confChanges.full) {
-      done({ kind: "refused", reason: loop.isSuspended ? "noLeader" : "requestTooManyRequests" });
-      return () => {};
-    }
-    const key = ids.nextSuffix();
-    this.#confChanges.add(key, { startedAt: clock.now(), done, term: undefined });
-    this.#pendingConfChanges.push({ key, change: { ...change, id: ids.full(key) } });
-    if (this.#pendingConfChanges.length === 1) this.#handOverConfChange();
-    return () => {
-      this.#confChanges.forget(key);
-      this.#pendingConfChanges = this.#pendingConfChanges.filter((pending) => pending.key !== key);
-    };
-  }
-
-  /**
-   * Passes one change at a time to Raft, which replaces any further change with an empty entry until the first is
-   * applied.
-   */
-  #handOverConfChange(): void {
-    const first = this.#pendingConfChanges[0];
-    if (first === undefined || !this.#ports.takesConfChanges()) return;
-    const { loop } = this.#ports;
-    if (loop.proposeConfChange(first.change) !== undefined) return;
-    this.#pendingConfChanges.shift();
-    const awaited = this.#confChanges.get(first.key);
-    if (awaited !== undefined) awaited.term = loop.term;
+  #leaveName(name: string, key: number): void {
+    const others = (this.#named.get(name) ?? []).filter((other) => other.key !== key);
+    if (others.length === 0) this.#named.delete(name);
+    else this.#named.set(name, others);
   }
 
   /** Whether a caller on this member waits for the request with this id. */
@@ -233,8 +207,23 @@ export class Proposals {
     const key = this.#ports.ids.suffixOf(id);
     const proposal = key === undefined ? undefined : this.#waiting.take(key);
     if (proposal === undefined) return;
-    this.#ports.ended(proposal.field, "result", this.#ports.appliedAtMs() - proposal.startedAt);
+    if (outcome.kind === "refused" && isOutdatedSender(outcome.reason) && this.#proposeAsRenewed(proposal)) return;
+    this.#ports.ended(proposal.field, "result", this.#ports.appliedAtMs() - proposal.arrivedAt);
     proposal.done(outcome);
+  }
+
+  /** Returns false if the refusal stands: a JWT, for example, keeps the auth revision at which it was issued. */
+  #proposeAsRenewed(proposal: Proposal): boolean {
+    const { clock, timeoutMs } = this.#ports;
+    const { writer, data, requestAt, arrivedAt } = proposal;
+    if (writer === undefined || writer.ended) return false;
+    if (writer.timeoutMs === undefined && clock.now() - arrivedAt >= timeoutMs) return false;
+    const sender = writer.renewedSender;
+    if (sender === undefined || sender.authRevision <= proposal.sender.authRevision) return false;
+    if (writer.attempt !== undefined) this.#leaveName(writer.attempt.id.name, proposal.key);
+    const request = data.subarray(requestAt, requestAt + proposal.requestSize);
+    this.propose(proposal.field, request, sender, proposal.callerDone, clock.now(), writer, arrivedAt);
+    return true;
   }
 
   /** The entry of a request is applied. Its result may be settled later. */
@@ -315,11 +304,6 @@ export class Proposals {
     proposal.done(skipped);
   }
 
-  settleConfChange(id: bigint, outcome: ConfChangeOutcome): void {
-    const key = this.#ports.ids.suffixOf(id);
-    if (key !== undefined) this.#confChanges.settle(key, outcome);
-  }
-
   /** Raft refused a proposal, or it was withdrawn before raft saw it. */
   dropped(key: number, reason: "by raft" | "no leader"): void {
     this.#fail(key, { kind: "failed", refusal: reason === "no leader" ? "noLeader" : proposalDropped });
@@ -334,24 +318,14 @@ export class Proposals {
 
   /** To be called at every tick. `leaderlessAtMs`: when this member was last seen without a working leader. */
   tick(now: number, leaderlessAtMs: number = Number.NEGATIVE_INFINITY): void {
-    const { loop, timeoutMs, strayMs } = this.#ports;
-    if (loop.isSuspended) {
-      for (const { key } of this.#pendingConfChanges.splice(0)) {
-        this.#confChanges.settle(key, { kind: "refused", reason: "noLeader" });
-      }
-    }
-    this.#handOverConfChange();
+    const { timeoutMs, strayMs } = this.#ports;
     const term = this.#ports.appliedTerm();
     if (term !== this.#term) {
       this.#term = term;
       this.#termSince = now;
     }
-    if (this.#waiting.count === 0 && this.#confChanges.count === 0) return;
+    if (this.#waiting.count === 0) return;
     const isSettled = now - this.#termSince >= strayMs;
-    this.#confChanges.end(
-      (change) => isSettled && change.term !== undefined && change.term < term,
-      () => ({ kind: "refused", reason: "timeoutDueToLeaderFail" }),
-    );
     const isLost = (proposal: Proposal): boolean => isSettled && proposal.term > 0 && proposal.term < term;
     const isOverdue = ({ startedAt, writer }: Proposal): boolean =>
       startedAt <= now - timeoutMs && (leaderlessAtMs <= now - timeoutMs || writer?.awaitsElection !== true);
@@ -371,8 +345,6 @@ export class Proposals {
   /** Fails all pending and future proposals with "server stopped". */
   stop(): void {
     this.#stopped = true;
-    this.#pendingConfChanges = [];
     this.#waiting.settleAll(() => ({ kind: "failed", refusal: "stopped" }));
-    this.#confChanges.settleAll(() => ({ kind: "refused", reason: "stopped" }));
   }
 }

@@ -243,8 +243,12 @@ export class RaftLoop {
     return this.#proposals.withdraw(key);
   }
 
-  proposeConfChange(change: ConfChange): StepRefusal | undefined {
-    const refusal = this.#raft.proposeConfChange(change);
+  get hasUnappliedConfChange(): boolean {
+    return this.#raft.hasUnappliedConfChange;
+  }
+
+  proposeConfChange(change: ConfChange, following: readonly Uint8Array[] = []): StepRefusal | undefined {
+    const refusal = this.#raft.proposeConfChange(change, following);
     this.poke();
     return refusal;
   }

@@ -26,7 +26,6 @@ function sent(options: { isBound?: boolean; isLeader?: boolean; writer?: Writer 
     ...{
       appliedTerm: () => term,
       ended: () => {},
-      takesConfChanges: () => true,
       timeoutReason: () => "timeout" as const,
     },
     counts: { proposalsRepeated: 0, writesDeduplicated: 0 },

@@ -22,6 +22,7 @@ import {
 } from "@etcd-ts/store";
 import type { Authentication } from "../auth/authentication.js";
 import type { ConfChangeOutcome } from "../consensus/applier.js";
+import type { ConfChangeCheck } from "../consensus/conf-changes.js";
 import type { Consensus } from "../consensus/consensus.js";
 import type { ProposalDone } from "../consensus/proposals.js";
 import type { ReadDone } from "../consensus/read-index.js";
@@ -338,8 +339,12 @@ export class Member {
   }
 
   /** Proposes a configuration change and waits until it is in force, or for good: returns a function that gives up. */
-  proposeConfChange(change: Omit<ConfChange, "id">, done: (outcome: ConfChangeOutcome) => void): () => void {
-    return this.#consensus.proposeConfChange(change, done);
+  proposeConfChange(
+    change: Omit<ConfChange, "id">,
+    done: (outcome: ConfChangeOutcome) => void,
+    refusal?: ConfChangeCheck,
+  ): () => void {
+    return this.#consensus.proposeConfChange(change, done, refusal);
   }
 
   /** The id of a member that is added now. */

@@ -30,6 +30,20 @@ export class Permissions {
     return caller === undefined ? "invalidAuthToken" : read.refusal(auth, caller);
   }
 
+  /**
+   * Judges a read again after users or roles have changed, since it began or since its token was made. A JWT is then
+   * old, which is reported even if the read needs no permission.
+   */
+  renew(requester: Pick<RequestContext, "caller">, read: Pick<Read, "refusal">): Reason | undefined {
+    return this.refusal(requester, {
+      refusal: (auth, caller) => (this.#isOutdated(caller) ? "authOldRevision" : read.refusal(auth, caller)),
+    });
+  }
+
+  #isOutdated({ authRevision }: Caller): boolean {
+    return authRevision < this.#ports.auth.revision;
+  }
+
   /** Why the requester may not do what needs any user, or root. */
   refusalTo(requester: Pick<RequestContext, "caller">, access: "user" | "root"): Reason | undefined {
     return this.refusal(requester, {
@@ -58,6 +72,9 @@ export class Permissions {
     runSlices({ defer: (slice) => queue.defer(() => guard(requester, slice)) }, judge, ({ refusal }) => {
       if (requester.ended) return;
       if (refusal === undefined) done();
+      // A certificate or a simple token has a later auth revision now.
+      else if (refusal === "authOldRevision" && requester.caller?.authRevision !== caller.authRevision)
+        this.whenKeysAllowed(requester, access, asked, done);
       else requester.refuse(refusal);
     });
   }

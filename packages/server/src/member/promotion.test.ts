@@ -12,6 +12,7 @@ test.each([
   const result = await new Promise((resolve) => {
     const leader = {
       memberId: 1n,
+      isLeader: true,
       metrics: new MemberMetrics({ extensive: false }),
       connections: { isActive: () => isConnected },
       hasHeardFrom: () => isHeard,
@@ -21,7 +22,7 @@ test.each([
           { id: 2n, match: 9, isLearner: true, recentActive },
         ],
       }),
-      proposeConfChange: () => resolve("proposed"),
+      proposeConfChange: (_change, _done, refusal) => resolve(refusal() ?? "proposed"),
     };
     promoteHere(leader as unknown as PromotingMember, 2n, { strictReconfigCheck: false }, resolve);
   });
@@ -36,6 +37,10 @@ test.each([
   const leader = {
     ...{ isLeader: true, metrics: new MemberMetrics({ extensive: false }), raftStatus: () => ({ progress: [] }) },
     waitApplied: (_, done) => waiting.push(done),
+    proposeConfChange: (_change, done, refusal) => {
+      done({ kind: "refused", reason: refusal() });
+      return () => {};
+    },
   };
   const cancel = promoteMember(leader, { id: 2n }, {}, (result) => results.push(result));
   if (when === "before") cancel();

@@ -5,6 +5,7 @@
  */
 
 import { isLearnerReady, promoteMemberChange, refusePromote } from "@etcd-ts/store";
+import type { ConfChangeOutcome } from "../consensus/applier.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { plainStatusOf, type Refusal } from "../refusal.js";
 import type { Member } from "./member.js";
@@ -13,10 +14,17 @@ import type { Promoted, Promotion } from "./member-parts.js";
 /** What the leader needs of itself to promote a learner. */
 export type PromotingMember = Pick<
   Member,
-  "connections" | "hasHeardFrom" | "memberId" | "membership" | "metrics" | "proposeConfChange" | "raftStatus"
+  | "connections"
+  | "hasHeardFrom"
+  | "isLeader"
+  | "memberId"
+  | "membership"
+  | "metrics"
+  | "proposeConfChange"
+  | "raftStatus"
 >;
 /** What any member needs to handle a promotion request. */
-export type AskedMember = PromotingMember & Pick<Member, "forwardPromotion" | "isLeader" | "waitApplied">;
+export type AskedMember = PromotingMember & Pick<Member, "forwardPromotion" | "waitApplied">;
 
 const appliedWaitMs = 1000;
 
@@ -59,18 +67,12 @@ export function promoteHere(
   options: PromotionOptions,
   done: (refusal: Refusal | undefined) => void,
 ): () => void {
-  const end = (refusal: Refusal | undefined): void => {
+  const end = (outcome: ConfChangeOutcome): void => {
+    const refusal = outcome.kind === "refused" ? outcome.reason : undefined;
     count(member.metrics, refusal);
     done(refusal);
   };
-  const reason = refusalHere(member, id, options);
-  if (reason !== undefined) {
-    end(reason);
-    return () => {};
-  }
-  return member.proposeConfChange(promoteMemberChange(id), (outcome) => {
-    end(outcome.kind === "refused" ? outcome.reason : undefined);
-  });
+  return member.proposeConfChange(promoteMemberChange(id), end, () => refusalHere(member, id, options));
 }
 
 function count(metrics: MemberMetrics, refusal: Refusal | undefined): void {
@@ -79,6 +81,8 @@ function count(metrics: MemberMetrics, refusal: Refusal | undefined): void {
 }
 
 function refusalHere(member: PromotingMember, id: bigint, options: PromotionOptions): Refusal | undefined {
+  // Only a leader knows the learner's progress.
+  if (!member.isLeader) return "leaderChanged";
   const { progress } = member.raftStatus();
   const learner = progress.find((one) => one.id === id);
   const leader = progress.find((one) => one.id === member.memberId);

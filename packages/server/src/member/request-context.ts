@@ -19,6 +19,8 @@ export interface RequestContext {
   readonly startedMs?: number | undefined;
   /** The current caller: a token's user may change while a call waits. Undefined if its token is not valid. */
   readonly caller: Caller | undefined;
+  /** See `Writer`. */
+  readonly renewedSender?: Caller | undefined;
   /** The flow that is charged for it; the member's own if absent. */
   readonly flow?: Flow;
   /** It is true once the client no longer waits for the response. */

@@ -15,7 +15,7 @@ import { unseen } from "./testing/unseen.js";
 
 /** Keeps what it is told. */
 class FakeRequestContext implements RequestContext {
-  readonly caller: Caller = { username: "alice", authRevision: 3 };
+  caller: Caller = { username: "alice", authRevision: 3 };
   readonly arrivedMs = 0;
   ended = false;
   readonly told: string[] = [];
@@ -295,19 +295,24 @@ describe("read", () => {
     expect(requester.told).toEqual(["value", "permissionDenied", "value"]);
   });
 
-  test("a long one is worth nothing when permissions have changed meanwhile", () => {
+  test.each([
+    { caller: "a JWT", isRenewed: false, refusal: undefined, told: "authOldRevision" },
+    { caller: "a certificate", isRenewed: true, refusal: undefined, told: "value" },
+    { caller: "a user who has lost the right", isRenewed: true, refusal: "permissionDenied", told: "permissionDenied" },
+  ] as const)("permissions change during a long one of $caller: $told", ({ isRenewed, refusal, told }) => {
     auth.isEnabled = true;
-    const start = () =>
-      ({
-        step: () => {
-          auth.revision++;
-          return "value";
-        },
-        cancel: () => {},
-      }) as unknown as SlicedRead<string>;
-    const long = { ...about, type: "Range", isSerializable: true, start } as const;
+    auth.revision = requester.caller.authRevision;
+    let refusalNow: typeof refusal;
+    const step = (): string => {
+      auth.revision++;
+      if (isRenewed) requester.caller = { ...requester.caller, authRevision: auth.revision };
+      refusalNow = refusal;
+      return "value";
+    };
+    const start = () => ({ step, cancel: () => {} }) as unknown as SlicedRead<string>;
+    const long = { ...about, type: "Range", isSerializable: true, start, refusal: () => refusalNow } as const;
     requests.readLong(requester, long, answer);
-    expect(requester.told).toEqual(["authOldRevision"]);
+    expect(requester.told).toEqual([told]);
   });
 
   describe("many that each end within their first slice", () => {

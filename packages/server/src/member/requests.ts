@@ -3,8 +3,7 @@
  * through this class. It serves writes itself, and passes reads on. Admission has identified the caller (rpc/admission.ts).
  *
  * Permission to write is decided when the entry is applied, from what it carries, so that all members decide alike.
- * Permission to read is decided once the read is confirmed, and holds only if the permissions are still the same when
- * it has ended.
+ * Permission to read is decided once the read is confirmed, and again at its end if the permissions have changed meanwhile.
  *
  * Source: etcd server/etcdserver/v3_server.go doSerialize, processInternalRaftRequestOnce; api/v3rpc/quota.go.
  */

@@ -140,9 +140,12 @@ export class SlicedReads {
         if (result === undefined) requester.refuse("requestTooManyRequests");
         else if (result === "corrupt" || refusesReads(this.#ports)) requester.refuse("corrupt");
         else if (isRefused(result)) requester.refuse(result.reason);
-        // Permissions have changed since the read began, or since the token was made. That is reported even if none was needed.
-        else if (asked !== 0 && asked !== auth.revision) requester.refuse("authOldRevision");
-        else done(result);
+        else {
+          const outdated =
+            asked === 0 || asked === auth.revision ? undefined : this.#permissions.renew(requester, read);
+          if (outdated === undefined) done(result);
+          else requester.refuse(outdated);
+        }
       } catch (error) {
         requester.failed(error);
       }

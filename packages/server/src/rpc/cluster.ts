@@ -13,6 +13,7 @@ import {
   updateMemberChange,
 } from "@etcd-ts/store";
 import { tokenOf } from "../auth/authentication.js";
+import type { ConfChangeCheck } from "../consensus/conf-changes.js";
 import type { Member } from "../member/member.js";
 import { type AskedMember, promoteMember } from "../member/promotion.js";
 import type { Context } from "./context.js";
@@ -40,11 +41,12 @@ export function clusterServices(member: ClusterMemberPorts, options: ClusterServ
   const allMembers = (): MemberInit[] => member.membership.members().map(memberFields);
 
   /** Proposes a change and calls back once it is in force; the call's own deadline is the only one. */
-  const change = (context: Context, proposed: ConfChange, done: () => void): void => {
-    const cancel = member.proposeConfChange(proposed, (outcome) => {
-      if (outcome.kind === "refused") context.refuse(outcome.reason);
-      else done();
-    });
+  const change = (context: Context, proposed: ConfChange, done: () => void, strictCheck?: ConfChangeCheck): void => {
+    const cancel = member.proposeConfChange(
+      proposed,
+      (outcome) => (outcome.kind === "refused" ? context.refuse(outcome.reason) : done()),
+      options.strictReconfigCheck ? strictCheck : undefined,
+    );
     context.onCancel(cancel);
   };
 
@@ -58,27 +60,25 @@ export function clusterServices(member: ClusterMemberPorts, options: ClusterServ
     unary(cluster.memberAdd, (context, request, respond) => {
       const urls = parseUrls(request.peerUrls);
       if (urls.kind === "invalid") return context.refuse("memberBadURLs");
-      if (options.strictReconfigCheck) {
-        const reason = refuseAdd(member.membership.members(), request.isLearner, member.connections);
-        if (reason !== undefined) return context.refuse(reason);
-      }
       const { isLearner } = request;
       const id = member.newMemberId(urls.urls);
       const added: ClusterMember = { id, peerUrls: urls.urls, isLearner, name: "", clientUrls: [] };
-      change(context, addMemberChange(added), () => {
-        respond({ header: member.headerFields(0), member: memberFields(added), members: allMembers() });
-      });
+      change(
+        context,
+        addMemberChange(added),
+        () => respond({ header: member.headerFields(0), member: memberFields(added), members: allMembers() }),
+        () => refuseAdd(member.membership.members(), isLearner, member.connections),
+      );
     }),
 
     unary(cluster.memberRemove, (context, { id }, respond) => {
-      if (options.strictReconfigCheck) {
-        const reason = refuseRemove(member.membership.members(), id, member.connections);
-        if (reason !== undefined) return context.refuse(reason);
-      }
-      change(context, removeMemberChange(id), () => {
+      change(
+        context,
+        removeMemberChange(id),
         // A member may learn of its own removal from its peers, without applying it.
-        respond({ header: member.headerFields(0), members: allMembers().filter((each) => each.id !== id) });
-      });
+        () => respond({ header: member.headerFields(0), members: allMembers().filter((each) => each.id !== id) }),
+        () => refuseRemove(member.membership.members(), id, member.connections),
+      );
     }),
 
     unary(cluster.memberUpdate, (context, { id, peerUrls }, respond) => {

@@ -1,7 +1,7 @@
 /** An admitted call: its caller, the call itself, and the ways to end it without a result. */
 
 import type { ServerCall } from "@etcd-ts/grpc";
-import { type Authentication, type Credentials, clientName } from "../auth/authentication.js";
+import { type Authentication, type Credentials, clientName, renewedSender } from "../auth/authentication.js";
 import type { Attempt } from "../consensus/proposals.js";
 import type { Logger } from "../env.js";
 import type { Caller, RequestContext } from "../member/request-context.js";
@@ -67,6 +67,10 @@ export class Context implements RequestContext {
     return this.#permissions === authentication.permissions
       ? this.#identified
       : authentication.callerOf(this.#credentials);
+  }
+
+  get renewedSender(): Caller | undefined {
+    return renewedSender(this.caller, this.#credentials);
   }
 
   /** See `clientName`. In the member's own calls it is that of the client for whom they are made. */
