@@ -1,6 +1,6 @@
 /**
  * Test functions of etcd's that cannot pass with our etcd because of what they read, and where what they are about is
- * shown instead. With our etcdctl and etcdutl there are none.
+ * shown instead.
  */
 
 export interface Exception {
