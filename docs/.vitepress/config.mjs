@@ -31,8 +31,11 @@ function subjectsIn(directory) {
   });
 }
 
+/** These pages only lead on, for the messages of earlier releases. */
+const redirects = ["operations/snapshots.md", "operations/troubleshooting.md"];
+
 /** The index of operations begins with the six pages for a first cluster. */
-const operations = pagesIn("operations").filter((page) => page !== "operations/troubleshooting.md");
+const operations = pagesIn("operations").filter((page) => !redirects.includes(page));
 
 /** A heading's anchor as GitHub makes it, so that one link works in the repository and on the site. */
 const slugify = (heading) =>

@@ -101,11 +101,11 @@ function recipe(name: string, pages: readonly string[]): Row {
 }
 
 export const pageRows: readonly Row[] = [
-  recipe("docs/operations/install.md, backup.md, restore.md, snapshots.md", [
+  recipe("docs/operations/install.md, backup.md, backup-tasks.md, restore.md", [
     "install.md",
     "backup.md",
+    "backup-tasks.md",
     "restore.md",
-    "snapshots.md",
   ]),
   recipe("docs/operations/space.md", ["install.md", "space.md"]),
   recipe("docs/operations/move.md", ["install.md", "move.md"]),

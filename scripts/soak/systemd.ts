@@ -95,14 +95,12 @@ ${blocks("../incidents/root-password.md").join("\n").replace("user passwd root",
   test "$(ETCDCTL_USER=root:new etcdctl get greeting --print-value-only)" = hello`;
 }
 
-/** A restore that left the old data in place would still serve: a key from after the snapshot tells the two apart. */
-const restoring = (): string =>
+/** A restore that left the old data in place would still serve: a key from after the backup tells the two apart. */
+const restoring = (source: string): string =>
   `${page("backup.md")}
-${page("restore.md")}
-${page("snapshots.md")
-  .replace(/^etcdutl snapshot status/m, "etcdctl put later yes\n$&")
-  .replace(/(snapshot restore \S*)last\.db/, "$1backup.db")}
-  test "$(etcdctl get greeting --print-value-only)" = hello
+${page("backup-tasks.md")}
+  etcdctl put later yes
+${page("restore.md").replace("/var/lib/backup.db", source)}
   test -z "$(etcdctl get later)"`;
 
 const writableDirectories = `
@@ -134,8 +132,9 @@ const hardened = `
 
 /** What follows install.md, by name. */
 const recipes: Readonly<Record<string, () => string>> = {
-  restore: restoring,
-  backup: () => `${page("backup.md")}\n${page("restore.md")}\n${page("snapshots.md")}`,
+  restore: () => restoring("/var/lib/backup.db"),
+  stopped: () => restoring("/var/lib/last.db"),
+  backup: () => restoring("/var/lib/backups --revision 2"),
   space: () => page("space.md"),
   move: () => page("move.md").replaceAll("/usr/bin/etcd", "/opt/go-etcd"),
   certificates: securedMember,

@@ -43,6 +43,8 @@ const releasedLinks: [page: string, movedTo: string[]][] = [
   ["docs/operations/corruption.md", ["../incidents/damaged-data.md", "salvage.md"]],
   ["docs/operations/troubleshooting.md", ["../incidents/start.md"]],
   ["docs/operations/restore.md", []],
+  ["docs/operations/snapshots.md", ["restore.md#restore-a-snapshot"]],
+  ["docs/incidents/quorum.md", ["../operations/go-members.md"]],
   ["docs/operations/zones.md", ["../incidents/quorum.md"]],
   ["docs/guides/sdk.md", []],
   ["docs/guides/etcd3.md", []],
@@ -55,26 +57,25 @@ test.each(releasedLinks)("%s, which a release names, still leads to its subject"
   expect(movedTo.filter((target) => !text.includes(`](${target}`))).toEqual([]);
 });
 
-test("the pages that the source and the deployment files name exist", () => {
+test("the pages and headings that the source and the deployment files name exist", () => {
   const directories = ["deploy", ...readdirSync(join(repository, "packages")).map((name) => `packages/${name}/src`)];
   const links = directories
     .flatMap((directory) => readdirSync(join(repository, directory), { recursive: true, withFileTypes: true }))
     .filter((entry) => entry.isFile() && !entry.parentPath.includes("testdata"))
-    .flatMap(({ parentPath, name }) => readFileSync(join(parentPath, name), "utf8").match(/docs\/[\w./-]+\.md/g) ?? []);
-  expect(links).toContain("docs/incidents/start.md");
-  expect(links.filter((link) => !pages.includes(link))).toEqual([]);
+    .map(({ parentPath, name }) => readFileSync(join(parentPath, name), "utf8"))
+    .flatMap((text) => text.match(/docs\/[\w./-]+\.md(#[\w-]+)?/g) ?? []);
+  expect(links).toContain("docs/incidents/quorum.md#no-member-responds");
+  const broken = links.filter((link) => {
+    const [page, anchor] = link.split("#");
+    return !pages.includes(page!) || (anchor !== undefined && !anchorsOf(join(repository, page!)).includes(anchor));
+  });
+  expect(broken).toEqual([]);
 });
 
-test("the index of incidents links to each of their headings", () => {
+test("the index of incidents links to each of their pages", () => {
   const index = read("docs/incidents/README.md");
-  const links = readdirSync(join(repository, "docs/incidents"))
-    .filter((name) => name !== "README.md")
-    .flatMap((name) =>
-      anchorsOf(join(repository, "docs/incidents", name))
-        .slice(1)
-        .map((anchor) => `(${name}#${anchor})`),
-    );
-  expect(links.filter((link) => !index.includes(link))).toEqual([]);
+  const names = readdirSync(join(repository, "docs/incidents"));
+  expect(names.filter((name) => !index.includes(`](${name})`))).toEqual(["README.md"]);
 });
 
 test("the index of the internals, from which the sidebar is made, links to each of their pages", () => {

@@ -113,7 +113,7 @@ export const diagnosisWords = {
   moveLeaderAway: (leader: string, member: string): string =>
     `${leader} leads, so this affects the other members' clients. Make ${member} the leader. If that fails and all other voters run, stop ${leader} until another member leads.`,
   restoreOneVersion: (member: string): string =>
-    `Restore every voter from one of those files (docs/operations/snapshots.md), and add any replicas again. That of ${member} has the most writes.`,
+    `Restore every voter from one of those files (docs/operations/restore.md), and add any replicas again. That of ${member} has the most writes.`,
   foundOverdue: {
     read: (member: string, time: string): string =>
       `${member} has completed no linearizable read for ${time}, so its clients wait or fail.`,
@@ -181,7 +181,7 @@ export const diagnosisWords = {
     addUsualFlags: "Add its usual flags, or add ETCD_FORCE_NEW_CLUSTER=true to its variables.",
     copyLog: "If it has a --wal-dir, copy that directory too, and keep the setting.",
     saveRunning:
-      "Keep it running, and save the snapshot. If that needs a password, read its data directory instead (docs/incidents/quorum.md).",
+      "Keep it running, and save the snapshot. If that needs a password, read its data directory instead (docs/operations/go-members.md).",
     saveStopped: "Stop it, and make the snapshot from its data directory, on its host.",
     addLogFlag: "If it has a --wal-dir, add that flag.",
     repairStore:

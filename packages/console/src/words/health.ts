@@ -302,7 +302,7 @@ export const healthWords = {
   restoreOneVersion: both(
     english.restoreOneVersion,
     (member) =>
-      `用其中同一个文件恢复所有投票成员（docs/operations/snapshots.md），并重新添加副本。${member} 的文件包含的写入最多。`,
+      `用其中同一个文件恢复所有投票成员（docs/operations/restore.md），并重新添加副本。${member} 的文件包含的写入最多。`,
   ),
   foundOverdue: both(english.foundOverdue, {
     read: (member, time) => `${member} 已有 ${time} 没有完成线性一致读，其客户端的请求会等待或失败。`,
@@ -417,7 +417,7 @@ export const healthWords = {
     useUsualEnvironment: "请在其主机上，以平时的工作目录和环境执行命令。",
     addUsualFlags: "请加上它平时使用的参数，或在其环境变量中添加 ETCD_FORCE_NEW_CLUSTER=true。",
     copyLog: "如果它有 --wal-dir，请一并复制该目录，并保留该设置。",
-    saveRunning: "请保持它运行，并保存快照。如果需要密码，请改为读取其数据目录（docs/incidents/quorum.md）。",
+    saveRunning: "请保持它运行，并保存快照。如果需要密码，请改为读取其数据目录（docs/operations/go-members.md）。",
     saveStopped: "请停止它，并在其主机上从数据目录生成快照。",
     addLogFlag: "如果它有 --wal-dir，请加上该参数。",
     repairStore:

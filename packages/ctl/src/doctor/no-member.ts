@@ -104,7 +104,7 @@ function waitingAdvice(given: readonly EndpointProbe[]): readonly string[] {
     return [
       "If the data are on a volume that is not mounted, mount it. If other members have them, start those. If the backup store does not respond, the member's log has the error. The member then goes on by itself.",
       "If the cluster is lost, start all founders with --restore-from (docs/operations/restore.md#a-new-cluster-from-a-backup).",
-      "To give up the backed-up data and begin with an empty cluster, start all founders with --abandon-history and the ids above (docs/operations/backup-histories.md#begin-anew).",
+      "To give up the backed-up data and begin with an empty cluster, start all founders with --abandon-history and the ids above (docs/operations/backup-tasks.md#begin-anew).",
     ];
   }
   return [

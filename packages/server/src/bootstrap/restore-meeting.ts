@@ -72,7 +72,7 @@ async function agree(env: Env, agreement: RestoreAgreement, route: StartingRoute
       route.waitsFor("a majority of the restored members");
       logger.log("warn", "this restored member waits for a majority that was restored from the same state", {
         reason: verdict.reason,
-        advice: "restore and start the other members; see docs/incidents/restore.md",
+        advice: "restore and start the other members; see docs/incidents/backups.md",
       });
     }
     const pauseMs = pauseStepMs + random.integer(Math.min(round * pauseStepMs, pauseMsMax));

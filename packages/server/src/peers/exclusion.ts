@@ -174,7 +174,7 @@ export class Exclusion {
     }
     this.#ports.stop(
       `this member's data do not come from the same restore as those of ${names}: it was not restored with them, or they ` +
-        'were not with it. No data was changed. To recover: replace this member ("etcdctl member replace"), or see docs/incidents/restore.md',
+        'were not with it. No data was changed. To recover: replace this member ("etcdctl member replace"), or see docs/incidents/backups.md',
     );
   }
 
