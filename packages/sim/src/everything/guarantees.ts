@@ -144,7 +144,7 @@ export const guarantees: readonly Guarantee[] = [
     fault: "`--force-new-cluster` is left in a member's settings, and the member restarts",
     outcome: "survived",
     condition:
-      "The flag is [ignored](incidents/quorum.md#ignoring---force-new-cluster) beside a running quorum, and if the last start had it too.",
+      "The flag is [ignored](operations/go-members.md#ignoring---force-new-cluster) beside a running quorum, and if the last start had it too.",
     incidents: ["leftover-force"],
     when: (now) => isIntact(now) && now.voters >= 3,
   },
@@ -214,7 +214,7 @@ export const guarantees: readonly Guarantee[] = [
     fault: "All volumes are lost, and the members start empty",
     outcome: "refused",
     condition:
-      "Members with `--backup-url` or `--backup-dir` wait until you restore the backups or [begin anew](operations/backup-histories.md#begin-anew). Members with neither flag cannot know that they had data, so they create an empty cluster and serve it.",
+      "Members with `--backup-url` or `--backup-dir` wait until you restore the backups or [begin anew](operations/backup-tasks.md#begin-anew). Members with neither flag cannot know that they had data, so they create an empty cluster and serve it.",
     incidents: ["start-empty"],
     when: ({ joins, losses }) => !joins && losses < lossesMax,
   },
