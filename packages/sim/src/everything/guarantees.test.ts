@@ -4,7 +4,7 @@ import { guarantees, incidentKinds } from "./guarantees.js";
 
 test("the manual's table of faults is the checker's model", () => {
   const page = readFileSync(new URL("../../../../docs/faults.md", import.meta.url), "utf8");
-  const rows = page.split("\n").filter((line) => /\| (survived|refused|detected later) \|/.test(line));
+  const rows = page.split("\n").filter((line) => /\| (survived|restored|refused|detected later) \|/.test(line));
   expect(rows).toEqual(guarantees.map(({ fault, outcome, condition }) => `| ${fault} | ${outcome} | ${condition} |`));
 });
 

@@ -4,13 +4,14 @@
  * The run causes a fault only while its `when` holds, and then requires its outcome:
  *
  * - `survived`: nothing acknowledged is lost, and the cluster becomes whole by itself.
+ * - `restored`: the cluster comes back by itself from its backups, without the writes that were not backed up yet.
  * - `refused`: nothing wrong is served, and the cluster becomes whole by the steps that `doctor` prints.
  * - `detected later`: for a while something wrong may be served or reported. The condition says until when.
  */
 
 import type { SimOptions } from "../options.js";
 
-export type Outcome = "survived" | "refused" | "detected later";
+export type Outcome = "survived" | "restored" | "refused" | "detected later";
 
 /** What the conditions look at. */
 export interface Situation {
@@ -152,7 +153,7 @@ export const guarantees: readonly Guarantee[] = [
     fault: "Another cluster, such as a test cluster, can reach yours or shares its backup store",
     outcome: "survived",
     condition:
-      "The members must run with `--join`, and the two clusters must have [different names](#another-cluster-nearby).",
+      "The members must run with `--join`, and the two clusters must have [different names](operations/automatic-membership.md#several-clusters).",
     incidents: ["neighbour"],
     when: (now) => now.joins && isIntact(now),
   },
@@ -172,7 +173,7 @@ export const guarantees: readonly Guarantee[] = [
   },
   {
     fault: "All volumes are lost, and the members have `--restore-from`",
-    outcome: "survived",
+    outcome: "restored",
     condition:
       "The members restore the latest backup, and use no revision twice. The writes within the backup lag are lost.",
     incidents: ["restore"],
@@ -211,10 +212,9 @@ export const guarantees: readonly Guarantee[] = [
     when: (now) => hasSpareVoter(now) && now.losses < lossesMax,
   },
   {
-    fault: "All volumes are lost, and the members start empty",
+    fault: "All volumes are lost, and members that take backups start empty",
     outcome: "refused",
-    condition:
-      "Members with `--backup-url` or `--backup-dir` wait until you restore the backups or [begin anew](operations/backup-tasks.md#begin-anew). Members with neither flag cannot know that they had data, so they create an empty cluster and serve it.",
+    condition: "They wait until you restore the backups or [begin anew](operations/backup-tasks.md#begin-anew).",
     incidents: ["start-empty"],
     when: ({ joins, losses }) => !joins && losses < lossesMax,
   },
@@ -230,7 +230,7 @@ export const guarantees: readonly Guarantee[] = [
     fault: "A member starts as an old copy of itself, as after the rollback of its volume",
     outcome: "detected later",
     condition:
-      "With `--join`, the member finds out when it reaches another member, except in [one case](#an-old-copy-of-a-member).",
+      "With `--join`, the member finds out when it reaches another member, unless it [looks as if it merely lags](internals/automatic-membership.md#old-copies).",
     incidents: ["old-copy"],
     when: hasSpareVoter,
   },
