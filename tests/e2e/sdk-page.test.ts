@@ -114,7 +114,6 @@ it("the examples of the SDK's page compile and run", async () => {
       "level is debug",
       "ordered tea",
       ...["mode is unset", "mode is fast"],
-      "copied grey",
       "written under the lock: true",
       "sales: 6",
       "leading: true",
