@@ -329,6 +329,18 @@ function writeEncoded(body: ServedBody, bytes: Uint8Array): void {
   });
 }
 
+test("both ways of writing an open response keep their order", async () => {
+  const serve = (request: ServedRequest): void => {
+    const body = request.openBody(200, {});
+    body.write(Buffer.from("first "));
+    writeEncoded(body, Buffer.from("second"));
+    body.end();
+  };
+  await withServer(serve, async (port) => {
+    expect(await (await fetch(`http://127.0.0.1:${port}`)).text()).toBe("first second");
+  });
+});
+
 test("small pieces of an open answer arrive whole and in order, also those that the kernel did not take", async () => {
   const pieces = Array.from({ length: 2000 }, (_, i) => Buffer.alloc(10_001, i));
   const serve = (request: ServedRequest): void => {

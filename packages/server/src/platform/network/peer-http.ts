@@ -137,7 +137,14 @@ function served(
       };
       const chunks = isChunked && socket !== null ? new ChunkWriter(socket) : undefined;
       return {
-        write: (bytes) => written(response.write(bytes)),
+        write: (bytes) => {
+          // Node 24 would keep the bytes in the response until the next tick, where `written` does not see them and
+          // `writeEncoded` overtakes them.
+          response.cork();
+          const isTaken = response.write(bytes);
+          response.uncork();
+          return written(isTaken);
+        },
         writeEncoded: chunks && ((sizeBytesMax, encode) => written(chunks.write(sizeBytesMax, encode))),
         onDrain: (callback) => void socket?.on("drain", callback),
         onClose: (callback) => void response.on("close", callback),
