@@ -98,7 +98,7 @@ describe("the cost of a frame does not grow with the number of open streams", ()
     ["priorities", 0, () => frame(FrameType.priority, 0, 1, new Uint8Array(5))],
   ];
 
-  it.each(floods)("%s", (_name, streamWindow, flood) => {
+  it.each(floods)("%s", (name, streamWindow, flood) => {
     const cost = (count: number): number => {
       const server = waiting(count, { streamWindow, idOf: (i) => 2 * (many - count + i) + 1 });
       const bytes = Array.from({ length: frames }, (_, i) => flood(server, i));
@@ -111,7 +111,10 @@ describe("the cost of a frame does not grow with the number of open streams", ()
       });
     };
     // A flood that ends the connection visits each stream once. No frame before that may visit them all.
-    expect((cost(many) - cost(10)) / many).toBeLessThan(frames / 2);
+    // The exception is a change of all windows, which the flood guard allows some thirty times. Such a visit counts seven to
+    // nine blocks, depending on what V8 has optimised, so all frames together would count at least seven times `frames`.
+    const blocksMax = name === "all windows change" ? 2 * frames : frames / 2;
+    expect((cost(many) - cost(10)) / many).toBeLessThan(blocksMax);
   });
 
   it("nor with how their numbers are chosen", () => {

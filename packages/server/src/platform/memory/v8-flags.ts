@@ -5,8 +5,8 @@
 
 import { setFlagsFromString } from "node:v8";
 
-/** That of Node 24. V8 prints an error for a flag that it does not know, and a later version may have dropped one. */
-const v8MajorMax = 13;
+/** That of Node 26. V8 prints an error for a flag that it does not know, and a later version may have dropped one. */
+const v8MajorMax = 14;
 
 /** Undefined for a runtime whose flags are not known. */
 export const v8Major: number | undefined = knownMajor();
