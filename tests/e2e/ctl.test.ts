@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { type Io, nodeIo, run } from "@etcd-ts/ctl";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { ourMember, type Server } from "../../harness/contract/client-servers.js";
+import { etcdctl } from "../../harness/programs/etcdctl.js";
 
 const root = join(import.meta.dirname, "..", "..");
 
@@ -216,6 +217,15 @@ describe("etcdctl", () => {
     },
     60_000,
   );
+
+  it("takes endpoints whose quotes an environment file has kept, and no default in place of wrong ones", async () => {
+    const { endpoint } = server;
+    for (const quoted of [`"${endpoint}"`, `"${endpoint}","${endpoint}"`, `"${endpoint},${endpoint}"`]) {
+      expect(await etcdctl(quoted, ["put", "k", "v"])).toEqual({ exit: 0, out: "OK\n", error: "" });
+    }
+    const refused = { exit: 128, out: "", error: expect.stringContaining("ETCDCTL_ENDPOINTS: invalid argument") };
+    expect(await etcdctl(`"${endpoint}`, ["put", "k", "v"])).toEqual(refused);
+  });
 
   it("gives up a lock and a leadership when it is interrupted", async () => {
     for (const [argv, prefix] of [

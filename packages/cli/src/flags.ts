@@ -7,6 +7,7 @@
 
 import { daysAsHours } from "./days.js";
 import { formatDuration, parseBool, parseDurationMs, parseInt64, parseUint64, quote } from "./go-text.js";
+import { formatList, parseList } from "./list-values.js";
 import { shownArgument } from "./secrets.js";
 
 export type FlagType = "bool" | "string" | "int" | "uint" | "int64" | "duration" | "strings";
@@ -23,6 +24,8 @@ export interface FlagSpec {
   readonly required?: true;
   /** The duration may also be given in days. */
   readonly takesDays?: true;
+  /** The command reads the `occurrences` of this list itself, so a quote is a character like any other. */
+  readonly takesPaths?: true;
   /** Values that shells may offer. */
   readonly values?: readonly string[];
 }
@@ -62,7 +65,7 @@ export class FlagValues {
     const spec = this.#spec(name);
     const value = spec.takesDays === true ? daysAsHours(text) : text;
     try {
-      check(spec.type, value);
+      if (spec.takesPaths !== true) check(spec.type, value);
     } catch (error) {
       const shown = spec.short === undefined ? `--${name}` : `-${spec.short}, --${name}`;
       const why = error instanceof Error ? error.message : String(error);
@@ -93,8 +96,7 @@ export class FlagValues {
   }
 
   strings(name: string): readonly string[] {
-    const text = this.string(name);
-    return text === "" ? [] : text.split(",");
+    return (this.#given.get(name) ?? [this.#spec(name).default]).flatMap(parseList);
   }
 
   /** The value as Go programs print it. */
@@ -105,7 +107,7 @@ export class FlagValues {
       case "duration":
         return formatDuration(this.durationMs(name));
       case "strings":
-        return `[${this.strings(name).join(",")}]`;
+        return `[${formatList(this.strings(name))}]`;
       case "string":
         return this.string(name);
       default:
@@ -135,8 +137,10 @@ function check(type: FlagType, value: string): void {
     case "duration":
       parseDurationMs(value);
       return;
-    case "string":
     case "strings":
+      parseList(value);
+      return;
+    case "string":
       return;
   }
 }

@@ -94,6 +94,8 @@ function applyEnvironment(flags: FlagValues, io: Io): void {
       flags.set(spec.name, value);
     } catch (error) {
       if (!(error instanceof FlagError)) throw error;
+      // The default endpoint may belong to another cluster.
+      if (spec.name === "endpoints") throw badArguments(`${variable}: ${error.message}`);
       // etcdctl goes on with the default without a word.
       logLine(io, "warn", `the value is ignored: ${error.message}`, { "environment-variable": variable });
     }
@@ -171,6 +173,8 @@ async function readEndpoints(flags: FlagValues, io: Io): Promise<readonly string
   // Scripts that put lists together leave a comma at the end.
   const given = flags
     .strings("endpoints")
+    // Only a socket's path can hold a comma. Otherwise the quotes stood around a whole list, as in an environment file.
+    .flatMap((endpoint) => (/^unixs?:/.test(endpoint) ? endpoint : endpoint.split(",")))
     .map((endpoint) => endpoint.trim())
     .filter((endpoint) => endpoint !== "");
   if (domain === "") return given;

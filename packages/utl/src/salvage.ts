@@ -19,6 +19,7 @@ export function salvageCommand(env: ToolEnv): Command<Invocation> {
       {
         name: "data-dir",
         type: "strings",
+        takesPaths: true,
         default: "",
         required: true,
         help: "Data directories of stopped members of one cluster, in any order",
@@ -26,6 +27,7 @@ export function salvageCommand(env: ToolEnv): Command<Invocation> {
       {
         name: "wal-dir",
         type: "strings",
+        takesPaths: true,
         default: "",
         help: "Their WAL directories in the same order, if those lie elsewhere",
       },
@@ -44,6 +46,7 @@ export function salvageCommand(env: ToolEnv): Command<Invocation> {
 async function run(env: ToolEnv, { args, flags, io }: Invocation): Promise<void> {
   const [file] = args;
   if (file === undefined || args.length > 1) throw badArguments("salvage expects one argument, the snapshot to write");
+  if (file === "-") throw badArguments("salvage prints its report, and cannot write the snapshot to standard output");
   const bumpRevision = flags.has("bump-revision") ? flags.number("bump-revision") : undefined;
   if (bumpRevision !== undefined && (bumpRevision < 1 || bumpRevision > bumpRevisionMax)) {
     throw badArguments(`--bump-revision must be between 1 and ${bumpRevisionMax}`);
