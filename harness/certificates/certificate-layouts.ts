@@ -388,3 +388,9 @@ export function numberedLayouts(): Readonly<Record<"first" | "second" | "secondW
 export function commonNameLayout(host: string, domain: string): Layout {
   return direct(host, { extensions: [isCa(), permits(dns(domain))] }, { name: host, extensions: [notCa] });
 }
+
+/** A root and a leaf with RSA keys of these sizes. */
+export function rsaLayout(bits: { readonly authority: number; readonly leaf: number }): Layout {
+  const keys = (modulusLength: number): Issued["keys"] => generateKeyPairSync("rsa", { modulusLength });
+  return direct("RSA keys", { keys: keys(bits.authority) }, { keys: keys(bits.leaf) });
+}

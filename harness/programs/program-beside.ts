@@ -10,19 +10,27 @@ export class ProgramBeside {
   readonly #child: ChildProcess;
   readonly #lines: AsyncIterator<string>;
 
+  /** The line that `start` has waited for. */
+  readyLine = "";
+
   private constructor(child: ChildProcess, lines: AsyncIterator<string>) {
     this.#child = child;
     this.#lines = lines;
   }
 
   /** Resolves when the program has logged `ready`. */
-  static async start(args: readonly string[], ready: string): Promise<ProgramBeside> {
+  static async start(
+    args: readonly string[],
+    ready: string,
+    variables: NodeJS.ProcessEnv = {},
+  ): Promise<ProgramBeside> {
     const child = spawn(process.execPath, [join(repository, "bin", "etcd"), ...args], {
       stdio: ["ignore", "inherit", "pipe"],
+      env: { ...process.env, ...variables },
     });
     if (child.stderr === null) throw new Error("no standard error");
     const program = new ProgramBeside(child, createInterface({ input: child.stderr })[Symbol.asyncIterator]());
-    await program.logged(ready);
+    program.readyLine = await program.logged(ready);
     return program;
   }
 

@@ -16,7 +16,7 @@ export const packageArrows: Readonly<Record<string, readonly string[]>> = {
   client: ["api", "grpc"],
   bbolt: ["api", "store"],
   cli: ["grpc"],
-  backup: ["api", "store", "bbolt", "client"],
+  backup: ["api", "store", "grpc", "bbolt", "client"],
   ctl: ["api", "grpc", "backup", "cli", "client"],
   utl: ["api", "raft", "store", "bbolt", "backup", "cli", "server"],
   proxy: ["api", "store", "grpc", "client", "cli", "server"],

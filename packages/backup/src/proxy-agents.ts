@@ -1,13 +1,8 @@
-/**
- * HTTP agents that follow `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` as Go programs do. The npm libraries that read these
- * variables know neither the subdomains nor the address ranges that `NO_PROXY` has in a Kubernetes cluster.
- *
- * Source: the documentation of golang.org/x/net/http/httpproxy.
- */
+/** HTTP agents that follow `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` as Go programs do. */
 
 import { type ClientRequest, Agent as HttpAgent } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
-import { BlockList, isIP } from "node:net";
+import { isExempt, parseProxy, proxyVariable } from "@etcd-ts/grpc";
 import { Agent, type AgentConnectOpts } from "agent-base";
 import { HttpProxyAgent } from "http-proxy-agent";
 import { HttpsProxyAgent } from "https-proxy-agent";
@@ -16,38 +11,15 @@ import { BackupError } from "./error.js";
 type Variables = Readonly<Record<string, string | undefined>>;
 type Scheme = "http" | "https";
 
-const loopback = "localhost,127.0.0.0/8,::1";
-
 /** There is no agent for a scheme without a proxy. */
 export function proxyAgents(env: Variables, timeoutMs: number): { httpAgent?: HttpAgent; httpsAgent?: HttpAgent } {
   const agents: { httpAgent?: HttpAgent; httpsAgent?: HttpAgent } = {};
-  const read = (name: string): string => (env[name.toUpperCase()] || env[name] || "").trim();
+  const noProxy = proxyVariable(env, "NO_PROXY");
   for (const scheme of ["http", "https"] as const) {
-    const proxy = read(`${scheme}_proxy`);
-    if (proxy !== "")
-      agents[`${scheme}Agent`] = new RoutingAgent({ scheme, proxy, noProxy: read("no_proxy"), timeoutMs });
+    const proxy = proxyVariable(env, scheme === "http" ? "HTTP_PROXY" : "HTTPS_PROXY");
+    if (proxy !== "") agents[`${scheme}Agent`] = new RoutingAgent({ scheme, proxy, noProxy, timeoutMs });
   }
   return agents;
-}
-
-/** Whether a host is reached without the proxy. An IPv6 address is given without brackets. */
-export function isExempt({ host, port }: { readonly host: string; readonly port: number }, noProxy: string): boolean {
-  return `${loopback},${noProxy.toLowerCase()}`.split(/[,\s]+/).some((entry) => {
-    const [, pattern = entry, only] = /^\[(.*)\](?::(\d+))?$/.exec(entry) ?? /^([^:]*):(\d+)$/.exec(entry) ?? [];
-    return pattern !== "" && (only === undefined || Number(only) === port) && matches(host.toLowerCase(), pattern);
-  });
-}
-
-function matches(host: string, pattern: string): boolean {
-  if (pattern === "*") return true;
-  const version = isIP(host);
-  if (version === 0) return host === pattern || host.endsWith(pattern.replace(/^(\*?\.)?/, "."));
-  const [family, bitsMax] = version === 4 ? (["ipv4", 32] as const) : (["ipv6", 128] as const);
-  const [, address = pattern, bits = bitsMax] = /^(.*)\/(\d+)$/.exec(pattern) ?? [];
-  if (isIP(address) !== version || Number(bits) > bitsMax) return false;
-  const range = new BlockList();
-  range.addSubnet(address, Number(bits), family);
-  return range.check(host, family);
 }
 
 interface Route {
@@ -85,9 +57,9 @@ class RoutingAgent extends Agent {
 }
 
 function proxiedAgent({ scheme, proxy, timeoutMs }: Route): HttpAgent {
-  const url = proxy.includes("://") ? proxy : `http://${proxy}`;
+  const url = parseProxy(proxy);
   // The value is not shown, because it may hold a password.
-  if (!URL.canParse(url) || !/^https?:/i.test(url)) {
+  if (url === undefined) {
     throw new BackupError(`${scheme.toUpperCase()}_PROXY is not an http or https URL`);
   }
   if (scheme === "https") return new HttpsProxyAgent(url, { keepAlive: true, timeout: timeoutMs });

@@ -44,6 +44,7 @@ export { parseHosts, parseResolvConf } from "./sockets/dns/system-files.js";
 export { flushResponses, flushResponsesAfter } from "./sockets/flush-batch.js";
 export { addressBytes, canonicalAddress, joinHostPort } from "./sockets/ip-address.js";
 export { enableKeepAlive } from "./sockets/keep-alive.js";
+export { withGoKeySizes } from "./sockets/key-sizes.js";
 export { bindHost, isUnspecified, listen } from "./sockets/listen.js";
 export {
   inForeground,
@@ -55,6 +56,8 @@ export {
 export { loopBudget } from "./sockets/loop-budget.js";
 export { nodeGunzip } from "./sockets/node-gunzip.js";
 export { serializePipelined } from "./sockets/pipelined-requests.js";
+export { neverProxy, useProxy } from "./sockets/proxy.js";
+export { isExempt, parseProxy, proxyVariable } from "./sockets/proxy-rules.js";
 export { clearTimeout, queueMicrotask, setImmediate, setInterval, setTimeout } from "./sockets/real-timers.js";
 export { isRefusal, isRefusalText } from "./sockets/refusal.js";
 export type { AdminRoute } from "./sockets/server.js";

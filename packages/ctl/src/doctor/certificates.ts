@@ -7,7 +7,7 @@ import type { TLSSocket } from "node:tls";
 import { nameOf, usesIn, type ValidityPeriod } from "@etcd-ts/api";
 import { clientTlsSource, dial, inForeground, validitiesOf, ZonedUrl } from "@etcd-ts/grpc";
 import type { Connected } from "../context.js";
-import { httpUrlOf } from "./endpoint-probe.js";
+import { directPeerUrl, httpUrlOf } from "./endpoint-probe.js";
 import type { Survey } from "./survey.js";
 
 export interface Validity extends ValidityPeriod {
@@ -22,17 +22,16 @@ const urlsMax = 64;
 /** Addresses that do not respond are left out. */
 export async function readCertificates({ state, given }: Survey, connected: Connected): Promise<readonly Validity[]> {
   const owners = new Map<string, string>();
-  const add = (endpoint: string, owner: string): void => {
-    const url = httpUrlOf(endpoint, connected);
+  const add = (url: URL | undefined, owner: string): void => {
     if (url?.protocol === "https:") owners.set(url.origin, owner);
   };
-  for (const { endpoint } of given) add(endpoint, `The certificate at ${endpoint}`);
+  for (const { endpoint } of given) add(httpUrlOf(endpoint, connected), `The certificate at ${endpoint}`);
   const reported = usesIn(state);
   for (const member of state.members) {
-    for (const url of member.clientUrls) add(url, `The server certificate of ${nameOf(member)}`);
+    for (const url of member.clientUrls) add(httpUrlOf(url, connected), `The server certificate of ${nameOf(member)}`);
     // A peer port logs every client that it refuses.
     if (reported.some((use) => use.member === member && use.resource === "peer-certificate")) continue;
-    for (const url of member.peerUrls) add(url, `The peer certificate of ${nameOf(member)}`);
+    for (const url of member.peerUrls) add(directPeerUrl(url, connected), `The peer certificate of ${nameOf(member)}`);
   }
   const presented = await Promise.all(
     [...owners].slice(0, urlsMax).map(async ([origin, owner]) => {

@@ -20,7 +20,7 @@ import {
 import type { StatusResponse } from "@etcd-ts/api/etcdserverpb";
 import { formatDuration, textOf } from "@etcd-ts/cli";
 import { isEtcdError } from "@etcd-ts/client";
-import { ZonedUrl } from "@etcd-ts/grpc";
+import { neverProxy, ZonedUrl } from "@etcd-ts/grpc";
 import type { Connected } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { getResponse, getText } from "../member-http.js";
@@ -135,6 +135,17 @@ export function httpUrlOf(endpoint: string, { tls }: Pick<Connected, "tls">): UR
   return ZonedUrl.canParse(text) ? new ZonedUrl(text) : undefined;
 }
 
+/**
+ * As `httpUrlOf`, for a peer URL that a member has named. From now on it is reached without `HTTPS_PROXY`, unless the user has
+ * given it as an endpoint.
+ */
+export function directPeerUrl(peerUrl: string, connected: Connected): URL | undefined {
+  const url = httpUrlOf(peerUrl, connected);
+  const isGiven = connected.endpoints.some((endpoint) => httpUrlOf(endpoint, connected)?.host === url?.host);
+  if (url !== undefined && !isGiven) neverProxy(url);
+  return url;
+}
+
 /** The part of the probe that needs no credentials. It rejects if the address does not respond. */
 export async function probeHttp(endpoint: string, connected: Connected): Promise<Parts> {
   const base = httpUrlOf(endpoint, connected);
@@ -180,7 +191,7 @@ export async function membersAtPeerPort(
   connected: Connected,
 ): Promise<readonly ClusterMember[] | undefined> {
   const [url] = flagValue(words, "initial-advertise-peer-urls")?.split(",") ?? [];
-  const base = url === undefined ? undefined : httpUrlOf(url, connected);
+  const base = url === undefined ? undefined : directPeerUrl(url, connected);
   if (base === undefined) return undefined;
   return getText(new ZonedUrl("/members", base), { tls: connected.tls, ...connected.timed })
     .then((text) => peerListIn(text ?? ""))

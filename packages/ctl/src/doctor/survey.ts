@@ -20,7 +20,7 @@ import {
   withoutFormerLearners,
 } from "@etcd-ts/api";
 import type { Connected } from "../context.js";
-import { type EndpointProbe, membersAtPeerPort, probeEndpoint } from "./endpoint-probe.js";
+import { directPeerUrl, type EndpointProbe, membersAtPeerPort, probeEndpoint } from "./endpoint-probe.js";
 import { withRecoverySurvey } from "./grpc-only.js";
 import { withMembersBehind } from "./grpc-proxy.js";
 
@@ -104,6 +104,7 @@ async function surveyOnce(connected: Connected): Promise<Survey> {
     .filter(({ id }) => !given.some(({ view }) => view?.id === id))
     .flatMap(({ clientUrls, peerUrls }) => (usesPeerPorts ? peerUrls : clientUrls))
     .filter((url) => !connected.endpoints.includes(url));
+  if (usesPeerPorts) for (const url of others) directPeerUrl(url, connected);
   const discovered = await probeAll([...new Set(others)].slice(0, advertisedUrlsMax));
   const direct = listSources(given, discovered);
   const proxied = given.flatMap(({ behindProxy = [] }) => behindProxy);

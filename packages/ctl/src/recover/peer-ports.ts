@@ -15,7 +15,7 @@ import {
 import { textOf } from "@etcd-ts/cli";
 import { ZonedUrl } from "@etcd-ts/grpc";
 import type { Connected } from "../context.js";
-import { httpUrlOf, unreachableCodes } from "../doctor/endpoint-probe.js";
+import { directPeerUrl, unreachableCodes } from "../doctor/endpoint-probe.js";
 import { getResponse, type HttpResponse } from "../member-http.js";
 import { goAlertText } from "../unreachable.js";
 
@@ -43,7 +43,7 @@ export function askPeerPorts(report: ClusterReport, connected: Connected): Promi
   const options = { tls: { ...connected.tls, insecureSkipVerify: true }, ...connected.timed };
   return Promise.all(
     targets.slice(0, advertisedUrlsMax).map(async ({ member, url }): Promise<PeerPort> => {
-      const base = httpUrlOf(url, connected);
+      const base = directPeerUrl(url, connected);
       const get = (path: string): Promise<HttpResponse> => getResponse(new ZonedUrl(path, base), options);
       const finding = base === undefined ? absent : await identify(member, report, get).catch(findingIn);
       return { member, url, ...finding };

@@ -7,6 +7,7 @@
  */
 import { type EventEmitter, errorMonitor } from "node:events";
 import { createSecureContext, type SecureContext, type SecureContextOptions, type TLSSocket } from "node:tls";
+import { withGoKeySizes } from "./key-sizes.js";
 
 export interface ClientContexts {
   readonly secureContext: SecureContext;
@@ -15,7 +16,8 @@ export interface ClientContexts {
 }
 
 /** Throws when the options are not valid. */
-export function clientContexts(options: SecureContextOptions): ClientContexts {
+export function clientContexts(given: SecureContextOptions): ClientContexts {
+  const options = withGoKeySizes(given);
   const cert = String(options.cert ?? "");
   if (countIn(cert) !== 1 || options.ca === undefined) return { secureContext: createSecureContext(options) };
   // Node has no option for SSL_MODE_NO_AUTO_CHAIN, but OpenSSL adds nothing to a chain of two. Servers ignore the copy.

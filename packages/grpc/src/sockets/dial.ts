@@ -1,10 +1,13 @@
 /** Opens every outgoing connection, so that all programs resolve names and verify servers alike. */
 
 import { connect as connectNet, isIP, type LookupFunction, type NetConnectOpts, type Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from "node:tls";
 import { type ClientContexts, connectWithChain } from "./client-chain.js";
 import { systemResolver } from "./dns/resolver.js";
 import { withNamedZone } from "./ip-address.js";
+import { withGoKeySizes } from "./key-sizes.js";
+import type { HostPort } from "./proxy-rules.js";
 import { nextTick } from "./real-timers.js";
 import { alertRecord, alertSecret } from "./tls-alert.js";
 import { type Certificate, parseCertificate } from "./x509/certificate.js";
@@ -33,11 +36,31 @@ const addressAttemptMs = 2000;
 const refusedServers = new Set<string>();
 const refusedServersMax = 1000;
 
+/** Returns a stream that acts as a connecting socket, or undefined for a target that is reached directly. */
+type Tunnels = (target: HostPort) => Duplex | undefined;
+
+let tunnels: Tunnels | undefined;
+
+/** See `useProxy`. */
+export function setTunnels(open: Tunnels): void {
+  tunnels = open;
+}
+
 /**
  * Connects to `{ host, port }` or `{ path }`. A server that is not trusted fails the socket with an error before any
  * application data is sent. While the host is being looked up, the socket does not keep the process alive.
  */
 export function dial(target: NetConnectOpts, tls?: DialTls): Socket {
+  const tunnel = "port" in target ? tunnels?.({ host: target.host ?? "localhost", port: target.port }) : undefined;
+  return connect(target, tls, tunnel as Socket | undefined);
+}
+
+/** As `dial`, but never through a proxy. */
+export function dialDirectly(target: NetConnectOpts, tls?: DialTls): Socket {
+  return connect(target, tls, undefined);
+}
+
+function connect(target: NetConnectOpts, tls: DialTls | undefined, tunnel: Socket | undefined): Socket {
   const named = "host" in target && target.host !== undefined && { host: withNamedZone(target.host) };
   const options = {
     lookup,
@@ -46,16 +69,16 @@ export function dial(target: NetConnectOpts, tls?: DialTls): Socket {
     ...target,
     ...named,
   };
-  if (tls === undefined) return connectNet(options);
+  if (tls === undefined) return tunnel ?? connectNet(options);
   const host = tls.expectedHost ?? (tls.servername || ("host" in target && target.host) || "localhost");
   const server = "port" in target ? `${target.host} ${target.port}` : target.path;
   const { onread: _, ...tcpOptions } = options;
-  const tcp = refusedServers.delete(server) ? connectNet({ ...tcpOptions, autoSelectFamily: false }) : undefined;
+  const wasRefused = refusedServers.delete(server);
+  const tcp = tunnel ?? (wasRefused ? connectNet({ ...tcpOptions, autoSelectFamily: false }) : undefined);
   const socket = connectWithChain(server, tls, (secureContext) =>
     connectTls({
       ...(options as ConnectionOptions),
-      ...tls,
-      ...(secureContext && { secureContext }),
+      ...(secureContext === undefined ? withGoKeySizes(tls) : { ...tls, secureContext }),
       ...(tcp && { socket: tcp }),
       // The handshake carries neither an address nor a final dot. Source: RFC 6066 §3.
       servername: isIP(host) === 0 ? host.replace(/\.$/, "") : "",

@@ -19,6 +19,7 @@ import {
   revokedSerial,
   type TlsAlert,
   TrustStore,
+  withGoKeySizes,
 } from "@etcd-ts/grpc";
 import type { MemberConfig, TlsFiles, TlsVersion } from "../../config/member-config.js";
 import type { Env } from "../../env.js";
@@ -67,7 +68,7 @@ function fromFiles<Options>(
         ...(ciphers === undefined ? {} : { ciphers }),
         ...(ca === undefined ? {} : { ca }),
       };
-      made = { options: make(options) };
+      made = { options: make(withGoKeySizes(options)) };
     } catch (error) {
       if (made === undefined) throw error;
     }
