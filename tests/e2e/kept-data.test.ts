@@ -11,6 +11,7 @@ import { contentsOf, unpackData } from "../../harness/data-files/kept-data.js";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
 import { isInside } from "../../packages/utl/src/platform/paths.js";
+import { withSeekable } from "../../packages/utl/src/platform/piped-snapshot.js";
 import { withScratch } from "../../packages/utl/src/platform/scratch.js";
 import { snapshotCommand } from "../../packages/utl/src/snapshot.js";
 
@@ -31,7 +32,7 @@ async function contentsIn(dataDir: string): Promise<unknown> {
 
 /** Runs `etcdutl snapshot` in this process, for the same reason. */
 async function runSnapshotCommand(words: readonly string[]): Promise<void> {
-  const env = { ...createNodeEnv({ logLevel: "error" }), ...damagePorts, withScratch, isInside };
+  const env = { ...createNodeEnv({ logLevel: "error" }), ...damagePorts, withScratch, withSeekable, isInside };
   const root = { name: "etcdutl", short: "", commands: [snapshotCommand(env)] };
   const program = { root, execute: (run, invocation) => run(invocation) };
   expect(await runProgram(program, words, { ...nodeIo(), out: () => {} })).toBe(0);

@@ -26,7 +26,8 @@ const silenceMsMax = 300_000;
 
 const program = `
   const fs = require("node:fs");
-  process.title = "etcd-backup-files";
+  // Its name, the first 15 bytes, must not make "pgrep etcd" find it beside the member.
+  process.title = "backup-files-of-etcd";
   // A signal to the whole group must leave the member time for its last backup.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => {});
   process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));

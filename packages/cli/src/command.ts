@@ -14,18 +14,34 @@ export interface Io {
   readonly outputColumns?: number | undefined;
   /** All of standard input. With `bytesMax`, it may stop reading as soon as it has more than that. */
   readInput(bytesMax?: number): Promise<Uint8Array>;
+  /** For `-`, a descriptor, a pipe or a device; undefined for the path of a file. Rejects for a terminal. */
+  openOutput(path: string): Promise<OutputStream | undefined>;
   /** Standard input line by line, without the line feeds. */
   lines(): AsyncIterableIterator<string>;
   /** A password, without showing it where there is a terminal. The prompt goes to standard output unless told. */
   readPassword(prompt: string, promptOn?: "out" | "error"): Promise<string>;
   /** Aborted by SIGINT and SIGTERM from the first call on; before it, signals end the program. */
   interruption(): AbortSignal;
-  /** Runs a program with this one's input and output; undefined: it has succeeded. `stop` ends it and its descendants. */
+  /**
+   * Runs a program with this one's input and output; undefined: it has succeeded. `stop` ends it and its descendants. It also
+   * inherits `descriptors`.
+   */
   execute(
     command: readonly string[],
     environment: Readonly<Record<string, string>>,
     stop?: AbortSignal,
+    descriptors?: readonly number[],
   ): Promise<ProgramFailure | undefined>;
+}
+
+/** Takes binary data in order. */
+export interface OutputStream {
+  /** As messages call it. */
+  readonly name: string;
+  /** Resolves when the system has taken the bytes, so that a slow reader slows the writer down. */
+  write(bytes: Uint8Array): Promise<void>;
+  /** Call it after the last write has succeeded. */
+  end(): void;
 }
 
 /** How a program has failed, in the words of Go's package os/exec. */

@@ -12,6 +12,7 @@ import { quote } from "./go-text.js";
 import { escapeControls } from "./printable.js";
 import { stopProcessTree } from "./process-tree.js";
 import { withoutSecrets } from "./secrets.js";
+import { openOutput } from "./streams.js";
 
 export function nodeIo(): Io {
   let lines: AsyncIterableIterator<string> | undefined;
@@ -35,6 +36,7 @@ export function nodeIo(): Io {
       return isatty(1) ? process.stdout.columns || 80 : undefined;
     },
     readInput,
+    openOutput,
     lines: inputLines,
     readPassword: async (prompt, promptOn) => {
       const fd = promptOn === "error" ? 2 : 1;
@@ -116,10 +118,13 @@ async function execute(
   [program = "", ...args]: readonly string[],
   environment: Readonly<Record<string, string>>,
   stop?: AbortSignal,
+  descriptors: readonly number[] = [],
 ): Promise<ProgramFailure | undefined> {
   let stopping: Promise<void> | undefined;
   let fatalSignal: NodeJS.Signals | undefined;
-  const child = spawn(program, args, { stdio: "inherit", env: { ...process.env, ...environment } });
+  const length = Math.max(2, ...descriptors) + 1;
+  const stdio = Array.from({ length }, (_, fd) => (fd <= 2 || descriptors.includes(fd) ? fd : "ignore"));
+  const child = spawn(program, args, { stdio, env: { ...process.env, ...environment } });
   const onStop = (): void => {
     stopping ??= stopProcessTree(child, environment);
   };

@@ -1,10 +1,12 @@
 /** Entry of `bin/etcdctl`. */
 
-import { exitOnSignalsAsFirstProcess, hideSecretArguments, nodeIo } from "@etcd-ts/cli";
+import { exitOnSignalsAsFirstProcess, nameProcess, nodeIo } from "@etcd-ts/cli";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
+import { useProxy } from "@etcd-ts/grpc";
 import { run } from "./program.js";
 
-hideSecretArguments("etcdctl");
+nameProcess("etcdctl");
+useProxy(process.env);
 ignoreUnusedSignals();
 exitOnSignalsAsFirstProcess();
 // Not awaited here, since what is bundled for `require` cannot wait at its top level.

@@ -8,16 +8,22 @@ import {
   type Command,
   exitOnSignalsAsFirstProcess,
   type Invocation,
+  nameProcess,
   nodeIo,
   runProgram,
   withoutSecrets,
 } from "@etcd-ts/cli";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
+import { useProxy } from "@etcd-ts/grpc";
 import { endBySignal, killIfLogBlocksExit, printText } from "@etcd-ts/server/internal";
 import { consoleCommand } from "./console/command.js";
 import { grpcProxyCommand } from "./grpc/command.js";
 import { proxyLogger } from "./logger.js";
 import { gatewayCommand } from "./tcp/command.js";
+
+nameProcess("etcd");
+// Go's gateway passes bytes on without gRPC, and so connects directly.
+if (process.argv[2] !== "gateway") useProxy(process.env);
 
 const logger = proxyLogger("info");
 

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { getPriority, hostname } from "node:os";
 import { isatty } from "node:tty";
 import { build, formatBuild } from "@etcd-ts/api/build";
-import { hideSecretArguments } from "@etcd-ts/cli";
+import { nameProcess } from "@etcd-ts/cli";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
 import { versionText } from "./config/help.js";
 import { configFilePath, loadConfig } from "./config/load-config.js";
@@ -25,7 +25,7 @@ const fileThreadsDelayMs = 250;
 
 /** A function of its own, since what is bundled for `require` cannot use top-level await. */
 async function main(): Promise<void> {
-  hideSecretArguments("etcd");
+  nameProcess("etcd");
   ignoreUnusedSignals();
   killIfLogBlocksExit();
   const start = { argv: process.argv.slice(2), environment: process.env };

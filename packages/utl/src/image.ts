@@ -20,7 +20,7 @@ export function withImage<Result>(
 }
 
 /**
- * Hands on `path`, or for a member of ours that of a copy of its database, as long as `use` takes. The copy lies in the
+ * Hands on `path`, or for a pipe or a member of ours that of a copy of its database, as long as `use` takes. The copy lies in the
  * data directory if that is writable, or else in the first of `otherParents` that is, or in TMPDIR.
  */
 export async function withFile<Result>(
@@ -40,7 +40,7 @@ export async function withFile<Result>(
     });
   }
   const copied = await copiedFileAt(env, path);
-  if (copied === undefined) return use(path);
+  if (copied === undefined) return env.withSeekable(path, otherParents, use);
   return env.withScratch(otherParents, async (scratch) => {
     await exportCopy(env, copied, scratch, `${scratch}/db`);
     return use(`${scratch}/db`);

@@ -11,6 +11,7 @@ import {
   helpCommand,
   type Invocation,
   makeCompletionCommand,
+  nameProcess,
   nodeIo,
   type Program,
   runProgram,
@@ -28,16 +29,20 @@ import { openCertificateDirectory } from "./platform/certificate-directory.js";
 import { hasFlock } from "./platform/flock.js";
 import { OwnershipKeeper } from "./platform/keep-ownership.js";
 import { isInside } from "./platform/paths.js";
+import { withSeekable } from "./platform/piped-snapshot.js";
 import { withScratch } from "./platform/scratch.js";
 import { salvageCommand } from "./salvage.js";
 import { snapshotCommand } from "./snapshot.js";
 import type { ToolEnv } from "./tool-env.js";
 import { verifyCommand } from "./verify.js";
 
+nameProcess("etcdutl");
+
 const env: ToolEnv = {
   ...createNodeEnv({ log: { format: "console", outputs: ["stderr"], rotation: undefined } }),
   ...damagePorts,
   withScratch,
+  withSeekable,
   isInside,
   hasFlock,
 };

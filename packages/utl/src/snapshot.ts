@@ -6,6 +6,7 @@ import {
   flag,
   humanBytes,
   type Invocation,
+  type OutputStream,
   ProgressBar,
   parsePastTime,
   shownUrl,
@@ -92,6 +93,8 @@ export function snapshotCommand(env: ToolEnv): Command<Invocation> {
         short: "Restores an etcd member snapshot to an etcd directory",
         long: `Restores an etcd member snapshot to an etcd directory.
 
+The file may be a pipe, or - for standard input. It is then copied to a temporary file beside the data directory.
+
 A directory of "etcdctl backup" may stand in the place of the file; --revision=N says which of its revisions, by default
 the last, and --history=ID which of its histories, by default the current one. --time=2026-12-24T09:30:00Z or
 --time=-15m restores the state at a time. s3://bucket/prefix and file:///path may stand there too, with
@@ -135,8 +138,31 @@ async function save(env: ToolEnv, { args, flags, io }: Invocation): Promise<void
     isReadOnly: true,
   };
   await refuseOutvoted(env, member.config.dataDir);
-  await withStoppedMember(env, member, (image) => saveImage(env, image, file, { hasChecksum: true }));
-  io.out(`Snapshot saved at ${file}\n`);
+  const output = await io.openOutput(file);
+  if (output === undefined) {
+    await withStoppedMember(env, member, (image) => saveImage(env, image, file, { hasChecksum: true }));
+    return io.out(`Snapshot saved at ${file}\n`);
+  }
+  await env.withScratch([], (scratch) =>
+    withStoppedMember(env, { ...member, scratchDirectory: `${scratch}/copy` }, (image) =>
+      streamImage(env, image.pieces(), output),
+    ),
+  );
+  io.error(`Snapshot written to ${output.name}\n`);
+}
+
+async function streamImage(
+  { digest }: ToolEnv,
+  pieces: AsyncIterable<Uint8Array>,
+  output: OutputStream,
+): Promise<void> {
+  const sum = digest.startSha256();
+  for await (const piece of pieces) {
+    sum.update(piece);
+    await output.write(piece);
+  }
+  await output.write(sum.finish());
+  output.end();
 }
 
 /** Such data match their checksums, so reading them finds nothing. */

@@ -5,7 +5,7 @@
 
 import { existsSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { ExitError, type FlagSpec, flag, stringFlag } from "@etcd-ts/cli";
+import { descriptorOf, ExitError, type FlagSpec, flag, stringFlag } from "@etcd-ts/cli";
 import type { Command } from "../context.js";
 
 /** Only those that are set are passed on, so the defaults are etcdutl's. */
@@ -37,7 +37,9 @@ function viaEtcdutl(name: string, short: string, ownFlags: readonly FlagSpec[]):
       const passed = [...ownFlags, stringFlag("write-out", "")]
         .filter((spec) => flags.has(spec.name))
         .map((spec) => `--${spec.name}=${spec.type === "bool" ? flags.bool(spec.name) : flags.string(spec.name)}`);
-      const failure = await io.execute([...etcdutl(), "snapshot", name, ...passed, "--", ...args], {});
+      const command = [...etcdutl(), "snapshot", name, ...passed, "--", ...args];
+      const descriptors = args.filter((arg) => existsSync(arg)).flatMap((arg) => descriptorOf(arg) ?? []);
+      const failure = await io.execute(command, {}, undefined, descriptors);
       if (failure === undefined) return;
       // When etcdutl has run, it has printed its own error.
       const hasRun = failure.text.startsWith("exit status");

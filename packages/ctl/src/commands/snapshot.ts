@@ -1,5 +1,5 @@
 import { open, rename, rm, stat } from "node:fs/promises";
-import type { Terminal } from "@etcd-ts/cli";
+import type { OutputStream, Terminal } from "@etcd-ts/cli";
 import { badArguments, ExitCode, ExitError, fileErrorText, ProgressBar } from "@etcd-ts/cli";
 import type { EtcdClient } from "@etcd-ts/client";
 import type { Command } from "../context.js";
@@ -13,6 +13,9 @@ const examples = `  # Save a snapshot of the local member to a file
 
   # Save a snapshot of another member (give exactly one endpoint)
   etcdctl --endpoints=https://10.0.0.1:2379 --cacert=ca.crt snapshot save backup.db
+
+  # Write it to standard output
+  etcdctl snapshot save - | gzip > backup.db.gz
 
   # Time out after a minute
   etcdctl --command-timeout=1m snapshot save backup.db`;
@@ -32,16 +35,21 @@ export const snapshotCommand: Command = {
       run: async ({ args, flags, connect, io }) => {
         const [path] = args;
         if (path === undefined || args.length > 1) throw badArguments("snapshot save expects one argument <filename>");
-        const { clientOf, endpoints } = await connect();
+        const output = await io.openOutput(path);
+        const print = output === undefined ? io.out : io.error;
+        const { clientOf, endpoints } = await connect(output && ((prompt) => io.readPassword(prompt, "error")));
         if (endpoints.length !== 1) {
           const message = `snapshot must be requested to one selected node, not multiple [${endpoints.join(" ")}]`;
           throw new ExitError(ExitCode.interrupted, message);
         }
         const timeoutMs = flags.has("command-timeout") ? flags.durationMs("command-timeout") : undefined;
         try {
-          const version = await saveSnapshot(clientOf(...endpoints), path, { timeoutMs, terminal: io.terminal });
-          io.out(`Snapshot saved at ${path}\n`);
-          if (version !== "") io.out(`Server version ${version}\n`);
+          const [client, options] = [clientOf(...endpoints), { timeoutMs, terminal: io.terminal }];
+          const version = await (output
+            ? streamSnapshot(client, output, options)
+            : saveSnapshot(client, path, options));
+          print(output ? `Snapshot written to ${output.name}\n` : `Snapshot saved at ${path}\n`);
+          if (version !== "") print(`Server version ${version}\n`);
         } catch (error) {
           explainUnreachable(error, endpoints, io);
           throw new ExitError(ExitCode.interrupted, messageOf(error));
@@ -78,7 +86,16 @@ async function saveSnapshot(client: EtcdClient, path: string, options: SaveOptio
   }
 }
 
-type File = Awaited<ReturnType<typeof open>>;
+/** What was written cannot be taken back, so after a failure the reader has a snapshot without a valid checksum. */
+async function streamSnapshot(client: EtcdClient, output: OutputStream, options: SaveOptions): Promise<string> {
+  const version = await receive(client, { appendFile: output.write }, options);
+  output.end();
+  return version;
+}
+
+interface File {
+  appendFile(bytes: Uint8Array): Promise<void>;
+}
 
 async function receive(client: EtcdClient, file: File, { timeoutMs, terminal }: SaveOptions): Promise<string> {
   // It is not loaded by those who want something else.

@@ -74,6 +74,7 @@ export class Tool {
       {
         ...{ environment: {}, out: print, error: print, terminal: undefined },
         ...{ readInput: noInput, lines: noInput, execute: noInput },
+        openOutput: async () => undefined,
         readPassword: async () => rootCredentials.password,
         interruption: () => new AbortController().signal,
       },
@@ -104,7 +105,7 @@ export class Tool {
       modules: {
         ...modules,
         "@etcd-ts/client": { EtcdClient: SimClient, SocketTransport: undefined },
-        "@etcd-ts/grpc": { dial: undefined, httpDialer: undefined },
+        "@etcd-ts/grpc": { dial: undefined, httpDialer: undefined, neverProxy: () => {} },
         "ctl/diagnostic-transport": { DiagnosticTransport },
         "backup/s3-store": bucket.module(this.env, () => load),
         "ctl/member-http": { getResponse, getText },
