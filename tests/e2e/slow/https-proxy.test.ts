@@ -79,6 +79,7 @@ test("the member's certificate is verified through the proxy", async () => {
 
 test.each([
   ["app:Wrong", "the proxy responded with 407 Proxy Authentication Required"],
+  ["https://app:Wrong", "it does not speak TLS"],
   ["app:12/Wrong", "HTTPS_PROXY is not an http or https URL"],
 ])("the error for the credentials %s has the reason and no password", async (credentials, reason) => {
   const log = await consoleLog([`--endpoints=${plain}`], {

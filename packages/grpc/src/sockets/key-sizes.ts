@@ -1,6 +1,7 @@
 /** Makes OpenSSL take the keys that Go takes, on every version of Node. */
 
-import { DEFAULT_CIPHERS, type SecureContextOptions } from "node:tls";
+import type { SecureContextOptions } from "node:tls";
+import * as tls from "node:tls";
 
 /**
  * Returns the options with OpenSSL's security level 1, which allows RSA keys of 1,024 bits. It is the default of Node 20,
@@ -8,7 +9,9 @@ import { DEFAULT_CIPHERS, type SecureContextOptions } from "node:tls";
  * `node --tls-cipher-list` stays. Source: SSL_CTX_set_security_level(3).
  */
 export function withGoKeySizes<Options extends SecureContextOptions>(options: Options): Options {
-  const ciphers = options.ciphers ?? DEFAULT_CIPHERS;
+  // Bun and Electron have BoringSSL, which reports an earlier version and has no levels.
+  if (Number.parseInt(process.versions.openssl, 10) < 3) return options;
+  const ciphers = options.ciphers ?? tls.DEFAULT_CIPHERS;
   if (ciphers.includes("@SECLEVEL")) return options;
   if (!ciphers.split(":").every((name) => /^!?TLS_/.test(name)))
     return { ...options, ciphers: `${ciphers}:@SECLEVEL=1` };

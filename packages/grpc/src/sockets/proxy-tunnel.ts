@@ -42,7 +42,12 @@ export class ProxyTunnel extends Duplex {
     const headers = { host: path, ...(hasCredentials && { "proxy-authorization": `Basic ${credentials}` }) };
     const socket = dialDirectly({ host, port }, isSecure ? {} : undefined);
     this.#socket = socket.setNoDelay(true).on("timeout", () => this.emit("timeout"));
-    const onError = (error: NodeJS.ErrnoException): void => fail(error.message.trim() || (error.code ?? ""));
+    const onError = (error: NodeJS.ErrnoException): void =>
+      fail(
+        error.message.includes("wrong version number")
+          ? "it does not speak TLS, so its URL must begin with http://"
+          : error.message.trim() || (error.code ?? ""),
+      );
     socket.on("error", onError);
     try {
       const signal = AbortSignal.timeout(responseTimeoutMs);
