@@ -16,6 +16,7 @@ const directory = mkdtempSync(join(tmpdir(), "etcd-ts-https-proxy-"));
 const authority = new Authority(directory, "ca");
 let proxy: ConnectProxy;
 let member: Member;
+let learnerPort: number;
 let variables: Record<string, string>;
 let [plain, secure, peer] = ["", "", ""];
 
@@ -35,6 +36,10 @@ beforeAll(async () => {
       ...[`--listen-peer-urls=https://127.0.0.1:${peerPort}`, "--peer-auto-tls"],
     ],
   });
+  // No member reports this one's certificate, so doctor connects to its peer URL.
+  learnerPort = await freePort();
+  const add = `--endpoints=${member.endpoint} member add two --learner --peer-urls=https://0.0.0.0:${learnerPort}`;
+  expect(await etcdctl(add)).toMatchObject({ exit: 0 });
 });
 
 afterAll(async () => {
@@ -115,11 +120,7 @@ test.each([
 });
 
 test("a member reaches its peers directly", async () => {
-  const peerPort = await freePort();
-  const url = `https://0.0.0.0:${peerPort}`;
-  expect(await etcdctl(`--endpoints=${member.endpoint} member add two --learner --peer-urls=${url}`)).toMatchObject({
-    exit: 0,
-  });
+  const [peerPort, url] = [learnerPort, `https://0.0.0.0:${learnerPort}`];
   const second = await Member.start({
     ...{ name: "two", command: [process.execPath, join(repository, "bin/etcd")], peerPort, environment: variables },
     flags: [
