@@ -3,7 +3,6 @@
 const { closeSync, openSync, readSync, statSync } = require("node:fs");
 const { createRequire } = require("node:module");
 const { dirname, join } = require("node:path");
-const { cachedDataVersionTag } = require("node:v8");
 const { Script, constants } = require("node:vm");
 
 const bundled = ["api", "raft", "store", "grpc", "client", "server", "bbolt", "backup", "cli", "ctl", "utl", "proxy"];
@@ -49,9 +48,9 @@ function run(file) {
   return script;
 }
 
-/** Another version of Node, or other flags of V8, look for another file. */
+/** Another version of Node looks for another file. */
 function codeCachePath(bundle) {
-  return `${bundle}.${cachedDataVersionTag().toString(16)}.cache`;
+  return `${bundle}.${process.version}-${process.arch}.cache`;
 }
 
 /** Both files pass through one buffer: touching fresh memory takes longer than reading them. */
@@ -89,7 +88,7 @@ function isFresh(bundle) {
 
 /** When a file was last written, in milliseconds; undefined when there is none. */
 function changed(path) {
-  return statSync(join(__dirname, path), mayBeMissing)?.mtimeMs;
+  return statSync(`${__dirname}/${path}`, mayBeMissing)?.mtimeMs;
 }
 
 module.exports = { start, run, codeCachePath };

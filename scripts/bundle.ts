@@ -11,10 +11,11 @@
 
 import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { build } from "rolldown";
+import { build, type OutputChunk } from "rolldown";
 import { makeCodeCaches } from "./code-cache.js";
 import { writeConsolePage } from "./console-page.js";
 import { nativeParts } from "./native-parts.js";
+import { withBuiltinsOnDemand } from "./on-demand.js";
 import { stampCommit } from "./release/commit.js";
 
 interface Bundle {
@@ -87,17 +88,18 @@ for (const { directory, programs, libraries, threads } of bundles) {
         strict: true,
         // `import()` in a script with a code cache makes Node print a warning.
         dynamicImportInCjs: false,
-        // One file has one code cache; what is imported later is still run later.
-        codeSplitting: name === "etcd" ? { groups: [{ name, test: (id) => !neededLater.test(id) }] } : false,
+        codeSplitting: name in programs && {
+          groups: [name === "etcd" ? { name, test: (id) => !neededLater.test(id) } : { name, tags: ["$initial"] }],
+        },
         sourcemap: true,
         comments: false,
         entryFileNames: "[name].cjs",
-        chunkFileNames: "[name].cjs",
+        // The programs of a directory have modules in common, and a chunk belongs to one program.
+        chunkFileNames: name === "etcd" ? "[name].cjs" : `${name}-[name].cjs`,
       },
     });
     for (const file of output) {
-      const isProgram = file.type === "chunk" && file.isEntry && name in programs;
-      const content = file.type === "asset" ? file.source : isProgram ? wrapped(inAscii(file.code)) : file.code;
+      const content = file.type === "asset" ? file.source : name in programs ? programFile(file) : file.code;
       writeFileSync(join(unfinished, file.fileName), content);
     }
   }
@@ -110,10 +112,15 @@ if (!process.argv.includes("--no-code-cache"))
   await makeCodeCaches({
     etcd: resolve("packages/server/bundle/etcd.cjs"),
     etcdctl: resolve("packages/ctl/bundle/etcdctl.cjs"),
+    etcdutl: resolve("packages/server/bundle/etcdutl.cjs"),
   }).catch((error: unknown) => {
     // Programs start without, too: a machine that builds need not be one that may run them.
     process.stderr.write(`no code caches: ${String(error)}\n`);
   });
+
+function programFile({ code, isEntry }: OutputChunk): string {
+  return withBuiltinsOnDemand(isEntry ? wrapped(inAscii(code)) : code);
+}
 
 /** What `require` puts around a module is there already: a launcher would have to copy all of the text to add it. */
 function wrapped(code: string): string {

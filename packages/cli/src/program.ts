@@ -12,6 +12,8 @@ import { shownArgument } from "./secrets.js";
 
 export interface Program<Context> {
   readonly root: Command<Context>;
+  /** The root's commands by name, in place of its `commands`. A command line that names one in full loads no other. */
+  readonly commandLoaders?: Readonly<Record<string, () => Command<Context> | Promise<Command<Context>>>>;
   /** Follows every help. */
   readonly hint?: string;
   /** Help leaves out what a command is for. */
@@ -32,13 +34,23 @@ export const helpCommand = {
 export async function runProgram<Context>(program: Program<Context>, argv: readonly string[], io: Io): Promise<number> {
   try {
     // Node would exit with 0 while a command waits only for background work, such as the lookup of a name.
-    await inForeground(dispatch(program, argv, io));
+    await inForeground(withCommandsFor(program, argv).then((loaded) => dispatch(loaded, argv, io)));
     return ExitCode.success;
   } catch (error) {
     const [code, message] = error instanceof ExitError ? [error.code, error.message] : [ExitCode.error, textOf(error)];
     if (message !== "") io.error(`Error: ${message}\n`);
     return code;
   }
+}
+
+async function withCommandsFor<Context>(program: Program<Context>, argv: readonly string[]): Promise<Program<Context>> {
+  const { root, commandLoaders } = program;
+  if (commandLoaders === undefined) return program;
+  const word = argv[firstWord(argv, flagsFor([root]))];
+  const all = Object.entries(commandLoaders);
+  const named = all.filter(([name]) => name === word && name !== helpCommand.name);
+  const commands = await Promise.all((named.length > 0 ? named : all).map(([, load]) => load()));
+  return { ...program, root: { ...root, commands } };
 }
 
 async function dispatch<Context>(program: Program<Context>, argv: readonly string[], io: Io): Promise<void> {

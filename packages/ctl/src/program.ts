@@ -3,37 +3,10 @@
 import type { Invocation, Io } from "@etcd-ts/cli";
 import { ExitCode, ExitError, flagLines, helpCommand, helpFlag, type Program, runProgram } from "@etcd-ts/cli";
 import { isEtcdError } from "@etcd-ts/client";
-import { alarmCommand } from "./commands/alarm.js";
-import { authCommand } from "./commands/auth.js";
-import { backupCommand } from "./commands/backup.js";
-import { checkCommand } from "./commands/check.js";
-import { compactionCommand } from "./commands/compaction.js";
-import { completionCommand } from "./commands/completion.js";
 import { delCommand } from "./commands/del.js";
-import { doctorCommand } from "./commands/doctor.js";
-import { electCommand } from "./commands/elect.js";
-import { endpointCommand } from "./commands/endpoint.js";
-import { exportCommand } from "./commands/export.js";
 import { getCommand } from "./commands/get.js";
 import { groups } from "./commands/groups.js";
-import { historyCommand } from "./commands/history.js";
-import { importCommand } from "./commands/import.js";
-import { leaseCommand } from "./commands/lease.js";
-import { lockCommand } from "./commands/lock.js";
-import { defragCommand, downgradeCommand, moveLeaderCommand } from "./commands/maintenance.js";
-import { makeMirrorCommand } from "./commands/make-mirror.js";
-import { memberCommand } from "./commands/member.js";
 import { putCommand } from "./commands/put.js";
-import { quotaCommand } from "./commands/quota.js";
-import { recoverCommand } from "./commands/recover.js";
-import { roleCommand } from "./commands/role.js";
-import { snapshotCommand } from "./commands/snapshot.js";
-import { spaceCommand } from "./commands/space.js";
-import { topCommand } from "./commands/top.js";
-import { txnCommand } from "./commands/txn.js";
-import { userCommand } from "./commands/user.js";
-import { versionCommand } from "./commands/version.js";
-import { watchCommand } from "./commands/watch.js";
 import type { Command, Context } from "./context.js";
 import { messageOf, noteOnEarlierAttempt } from "./error-text.js";
 import { type Connection, connect, globalFlags } from "./globals.js";
@@ -48,50 +21,59 @@ const optionsCommand: Command = {
   },
 };
 
-/** The commands are in the order in which etcdctl suggests them. */
 const root: Command = {
   name: "etcdctl",
   short: "A simple command line client for etcd3.",
   flags: [{ ...helpFlag("etcdctl"), hidden: true }],
   inheritedFlags: globalFlags.map((spec) => ({ ...spec, hidden: true })),
   groups: Object.values(groups),
-  commands: [
-    getCommand,
-    putCommand,
-    delCommand,
-    txnCommand,
-    compactionCommand,
-    alarmCommand,
-    defragCommand,
-    endpointCommand,
-    moveLeaderCommand,
-    watchCommand,
-    versionCommand,
-    leaseCommand,
-    memberCommand,
-    snapshotCommand,
-    ...[backupCommand, spaceCommand, quotaCommand, topCommand, doctorCommand, recoverCommand].map(
-      (own): Command => ({ ...own, escapesOutput: true }),
-    ),
-    historyCommand,
-    exportCommand,
-    importCommand,
-    makeMirrorCommand,
-    lockCommand,
-    electCommand,
-    authCommand,
-    userCommand,
-    roleCommand,
-    checkCommand,
-    completionCommand,
-    downgradeCommand,
-    optionsCommand,
-    { ...helpCommand, group: groups.utility },
-  ],
 };
+
+/** In the order in which etcdctl suggests them. Those that scripts call most are in the bundle's file that has a code cache. */
+const commandLoaders: Required<Program<Context>>["commandLoaders"] = {
+  get: () => getCommand,
+  put: () => putCommand,
+  del: () => delCommand,
+  txn: async () => (await import("./commands/txn.js")).txnCommand,
+  compaction: async () => (await import("./commands/compaction.js")).compactionCommand,
+  alarm: async () => (await import("./commands/alarm.js")).alarmCommand,
+  defrag: async () => (await import("./commands/maintenance.js")).defragCommand,
+  endpoint: async () => (await import("./commands/endpoint.js")).endpointCommand,
+  "move-leader": async () => (await import("./commands/maintenance.js")).moveLeaderCommand,
+  watch: async () => (await import("./commands/watch.js")).watchCommand,
+  version: async () => (await import("./commands/version.js")).versionCommand,
+  lease: async () => (await import("./commands/lease.js")).leaseCommand,
+  member: async () => (await import("./commands/member.js")).memberCommand,
+  snapshot: async () => (await import("./commands/snapshot.js")).snapshotCommand,
+  backup: async () => escaping((await import("./commands/backup.js")).backupCommand),
+  space: async () => escaping((await import("./commands/space.js")).spaceCommand),
+  quota: async () => escaping((await import("./commands/quota.js")).quotaCommand),
+  top: async () => escaping((await import("./commands/top.js")).topCommand),
+  doctor: async () => escaping((await import("./commands/doctor.js")).doctorCommand),
+  recover: async () => escaping((await import("./commands/recover.js")).recoverCommand),
+  history: async () => (await import("./commands/history.js")).historyCommand,
+  export: async () => (await import("./commands/export.js")).exportCommand,
+  import: async () => (await import("./commands/import.js")).importCommand,
+  "make-mirror": async () => (await import("./commands/make-mirror.js")).makeMirrorCommand,
+  lock: async () => (await import("./commands/lock.js")).lockCommand,
+  elect: async () => (await import("./commands/elect.js")).electCommand,
+  auth: async () => (await import("./commands/auth.js")).authCommand,
+  user: async () => (await import("./commands/user.js")).userCommand,
+  role: async () => (await import("./commands/role.js")).roleCommand,
+  check: async () => (await import("./commands/check.js")).checkCommand,
+  completion: async () => (await import("./commands/completion.js")).completionCommand,
+  downgrade: async () => (await import("./commands/maintenance.js")).downgradeCommand,
+  options: () => optionsCommand,
+  help: () => ({ ...helpCommand, group: groups.utility }),
+};
+
+function escaping(command: Command): Command {
+  return { ...command, escapesOutput: true };
+}
 
 const program: Program<Context> = {
   root,
+  commandLoaders,
   hint: 'Use "etcdctl options" for a list of global command-line options (applies to all commands).\n',
   execute,
 };
@@ -108,7 +90,8 @@ async function execute(command: (context: Context) => Promise<void>, invocation:
     await command({
       ...invocation,
       connect: (readPassword = io.readPassword) => {
-        connection ??= connect(flags, { ...io, readPassword });
+        // A copy would read `io.terminal`, which opens standard error as a stream.
+        connection ??= connect(flags, Object.assign(Object.create(io), { readPassword }));
         return connection;
       },
     });
