@@ -163,7 +163,7 @@ export {
   scanInternalRequest,
   sizeInternalRequest,
 } from "./internal-raft-request.js";
-export { type JsonCodec, toJson } from "./json.js";
+export { type JsonCodec, type JsonSink, toJson, writeJson } from "./json.js";
 export { JsonReader } from "./json-reader.js";
 export { isJsonError, JsonScanner, type JsonToken } from "./json-scanner.js";
 export { JsonStream, jsonStepBytes } from "./json-stream.js";

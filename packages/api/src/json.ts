@@ -25,9 +25,26 @@ export interface JsonCodec<M> {
   readonly decode: (bytes: Uint8Array) => M;
 }
 
+/** Takes JSON text piece by piece. */
+export interface JsonSink {
+  text(text: string): void;
+  /** Takes bytes that stand in the text as standard base64. */
+  base64(bytes: Uint8Array): void;
+}
+
 /** The message's JSON text, without white space. */
 export function toJson<M extends object>(codec: JsonCodec<M>, message: M, style: JsonStyle = "protojson"): string {
-  return writeMessage(descriptorOf(codec.typeName), message as Fields, style);
+  let json = "";
+  const text = (piece: string): void => {
+    json += piece;
+  };
+  writeJson(codec, message, style, { text, base64: (bytes) => text(encodeBase64(bytes)) });
+  return json;
+}
+
+/** Gives the text of `toJson` to `sink`, so that a large message needs no string of its size. */
+export function writeJson<M extends object>(codec: JsonCodec<M>, message: M, style: JsonStyle, sink: JsonSink): void {
+  writeMessage(descriptorOf(codec.typeName), message as Fields, style, sink);
 }
 
 /** A message by property name. */
@@ -39,18 +56,31 @@ function descriptorOf(typeName: string): MessageDescriptor {
   return descriptor;
 }
 
-function writeMessage(descriptor: MessageDescriptor, message: Fields, style: JsonStyle): string {
-  const parts: string[] = [];
+function writeMessage(descriptor: MessageDescriptor, message: Fields, style: JsonStyle, sink: JsonSink): void {
+  let isFirst = true;
   for (const field of descriptor) {
     const value = fieldValue(field, message);
     if (isAbsent(field, value)) continue;
-    const text = field.repeated
-      ? `[${(value as readonly unknown[]).map((item) => writeValue(field, item, style)).join(",")}]`
-      : writeValue(field, value, style);
-    const member = `"${field.name}":${text}`;
-    parts.push(style === "go" && field.oneof !== undefined ? `"${goName(field.oneof)}":{${member}}` : member);
+    const wrapper = style === "go" ? field.oneof : undefined;
+    sink.text(isFirst ? '{"' : ',"');
+    isFirst = false;
+    if (wrapper !== undefined) sink.text(`${goName(wrapper)}":{"`);
+    sink.text(field.name);
+    sink.text('":');
+    if (field.repeated) writeList(field, value as readonly unknown[], style, sink);
+    else writeValue(field, value, style, sink);
+    if (wrapper !== undefined) sink.text("}");
   }
-  return `{${parts.join(",")}}`;
+  sink.text(isFirst ? "{}" : "}");
+}
+
+/** The list is not empty. */
+function writeList(field: FieldDescriptor, items: readonly unknown[], style: JsonStyle, sink: JsonSink): void {
+  for (let i = 0; i < items.length; i++) {
+    sink.text(i === 0 ? "[" : ",");
+    writeValue(field, items[i], style, sink);
+  }
+  sink.text("]");
 }
 
 function fieldValue(field: FieldDescriptor, message: Fields): unknown {
@@ -67,29 +97,38 @@ function isAbsent(field: FieldDescriptor, value: unknown): boolean {
   return value === "" || value === false || value === 0 || value === 0n;
 }
 
-function writeValue(field: FieldDescriptor, value: unknown, style: JsonStyle): string {
-  switch (field.kind) {
+function writeValue(field: FieldDescriptor, value: unknown, style: JsonStyle, sink: JsonSink): void {
+  const { kind, type = "" } = field;
+  if (kind === "message") writeMessage(descriptorOf(type), value as Fields, style, sink);
+  else if (kind !== "bytes") sink.text(scalarText(kind, type, value, style));
+  else {
+    sink.text('"');
+    sink.base64(value as Uint8Array);
+    sink.text('"');
+  }
+}
+
+type ScalarKind = Exclude<FieldDescriptor["kind"], "bytes" | "message">;
+
+function scalarText(kind: ScalarKind, type: string, value: unknown, style: JsonStyle): string {
+  switch (kind) {
     case "bool":
     case "uint32":
       return String(value);
     case "string":
       return style === "go" ? goString(value as string) : JSON.stringify(value);
-    case "bytes":
-      return `"${encodeBase64(value as Uint8Array)}"`;
     case "int64":
     case "uint64":
       return style === "go" ? String(value) : `"${String(value)}"`;
     case "enum": {
-      const name = style === "go" ? undefined : enumName(field.type, value as number);
+      const name = style === "go" ? undefined : enumName(type, value as number);
       return name === undefined ? String(value) : `"${name}"`;
     }
-    case "message":
-      return writeMessage(descriptorOf(field.type ?? ""), value as Fields, style);
   }
 }
 
-function enumName(type: string | undefined, value: number): string | undefined {
-  const numbers = enumDescriptors[type ?? ""] ?? {};
+function enumName(type: string, value: number): string | undefined {
+  const numbers = enumDescriptors[type] ?? {};
   return Object.keys(numbers).find((name) => numbers[name] === value);
 }
 

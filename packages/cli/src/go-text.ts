@@ -67,12 +67,14 @@ const escapes: Readonly<Record<string, string>> = {
   '"': '\\"',
 };
 
+const escaped: ReadonlyMap<string, string> = new Map(Object.entries(escapes).map(([meant, written]) => [written, meant]));
+
 /** The text of a Go string literal in double quotes. Source: Go strconv.Unquote. Throws SyntaxError. */
 export function unquote(literal: string): string {
   return literal.slice(1, -1).replace(escapeForm, (written, hex, code) => {
     if (hex !== undefined) return String.fromCharCode(Number.parseInt(hex, 16));
     if (code !== undefined) return String.fromCodePoint(Number.parseInt(code, 16));
-    const meant = Object.keys(escapes).find((character) => escapes[character] === written);
+    const meant = escaped.get(written);
     if (meant === undefined) throw new SyntaxError("invalid syntax");
     return meant;
   });
@@ -80,47 +82,124 @@ export function unquote(literal: string): string {
 
 const escapeForm = /\\(?:x([0-9a-f]{2})|u([0-9a-f]{4})|[\s\S])/gi;
 
-/** Text or bytes as a Go string literal. Source: Go strconv.Quote. */
+/** The most that `writeQuoted` and `writeHexEscaped` need for a byte. */
+export const escapedBytesPerByte = 4;
+
+/** Text or bytes as a Go string literal. */
 export function quote(text: string | Uint8Array): string {
-  const bytes = typeof text === "string" ? Buffer.from(text) : text;
-  let result = '"';
-  for (let i = 0; i < bytes.length; ) {
-    const length = runeLength(bytes, i);
-    if (length === 0) {
-      result += `\\x${hexByte(bytes[i] ?? 0)}`;
-      i++;
-      continue;
-    }
-    result += quoteRune(Buffer.from(bytes.subarray(i, i + length)).toString());
-    i += length;
-  }
-  return `${result}"`;
-}
-
-function quoteRune(rune: string): string {
-  const escaped = escapes[rune];
-  if (escaped !== undefined) return escaped;
-  const point = rune.codePointAt(0) ?? 0;
-  if (rune === " " || /^[\p{L}\p{M}\p{N}\p{P}\p{S}]$/u.test(rune)) return rune;
-  if (point < 0x20 || point === 0x7f) return `\\x${hexByte(point)}`;
-  return point < 0x1_0000 ? `\\u${point.toString(16).padStart(4, "0")}` : `\\U${point.toString(16).padStart(8, "0")}`;
-}
-
-/** Bytes of the UTF-8 sequence at `at`; 0 = there is none. */
-function runeLength(bytes: Uint8Array, at: number): number {
-  const first = bytes[at] ?? 0;
-  const length = first < 0x80 ? 1 : first < 0xc2 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : first < 0xf5 ? 4 : 0;
-  const sequence = bytes.subarray(at, at + length);
-  return Buffer.compare(Buffer.from(Buffer.from(sequence).toString()), sequence) === 0 ? length : 0;
-}
-
-function hexByte(byte: number): string {
-  return byte.toString(16).padStart(2, "0");
+  return textWrittenBy(writeQuoted, typeof text === "string" ? Buffer.from(text) : text);
 }
 
 /** `\xNN` for every byte: what `--hex` prints. */
 export function hexEscaped(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => `\\x${hexByte(byte)}`).join("");
+  return textWrittenBy(writeHexEscaped, bytes);
+}
+
+function textWrittenBy(write: typeof writeQuoted, bytes: Uint8Array): string {
+  const target = Buffer.allocUnsafe(escapedBytesPerByte * bytes.length + 2);
+  return target.toString("utf8", 0, write(bytes, new DataView(target.buffer, target.byteOffset, target.length), 0));
+}
+
+/** Writes `hexEscaped(bytes)` at `offset`; returns the offset after it. */
+export function writeHexEscaped(bytes: Uint8Array, target: DataView, offset: number): number {
+  const { hexForms } = byteForms();
+  for (let i = 0; i < bytes.length; i++) target.setInt32(offset + 4 * i, hexForms[bytes[i] as number] as number, true);
+  return offset + 4 * bytes.length;
+}
+
+/**
+ * Writes `quote(bytes)` at `offset`; returns the offset after it. It needs `escapedBytesPerByte` for each byte and two
+ * more, even where it writes less. Source: Go strconv.Quote.
+ */
+export function writeQuoted(bytes: Uint8Array, target: DataView, offset: number): number {
+  const { quotedForms, quotedLengths } = byteForms();
+  let at = offset;
+  target.setUint8(at++, quotationMark);
+  for (let i = 0; i < bytes.length; ) {
+    const byte = bytes[i] as number;
+    const length = byte < 0xc2 ? 0 : sequenceLength(bytes, i);
+    if (length === 0) {
+      target.setInt32(at, quotedForms[byte] as number, true);
+      at += quotedLengths[byte] as number;
+      i++;
+    } else {
+      at = writeSequence(bytes, i, length, target, at);
+      i += length;
+    }
+  }
+  target.setUint8(at, quotationMark);
+  return at + 1;
+}
+
+const quotationMark = 0x22;
+
+/** By byte, the up to four characters that stand for it, as a little-endian number. */
+interface ByteForms {
+  readonly hexForms: Int32Array;
+  /** For ASCII, and for a byte that is no part of a UTF-8 sequence. */
+  readonly quotedForms: Int32Array;
+  readonly quotedLengths: Uint8Array;
+}
+
+let knownForms: ByteForms | undefined;
+
+function byteForms(): ByteForms {
+  knownForms ??= makeByteForms();
+  return knownForms;
+}
+
+function makeByteForms(): ByteForms {
+  const hex = Array.from({ length: 256 }, (_, byte) => `\\x${byte.toString(16).padStart(2, "0")}`);
+  const quoted = hex.map((form, byte) => {
+    const character = String.fromCharCode(byte);
+    return escapes[character] ?? (byte >= 0x20 && byte < 0x7f ? character : form);
+  });
+  const packed = (form: string): number => [...form].reduceRight((sum, next) => (sum << 8) | next.charCodeAt(0), 0);
+  return {
+    hexForms: Int32Array.from(hex, packed),
+    quotedForms: Int32Array.from(quoted, packed),
+    quotedLengths: Uint8Array.from(quoted, (form) => form.length),
+  };
+}
+
+/** Bytes of the UTF-8 sequence at `at`, whose first byte is at least 0xc2; 0 = there is none. Source: RFC 3629 §4. */
+function sequenceLength(bytes: Uint8Array, at: number): number {
+  const first = bytes[at] as number;
+  const length = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+  if (first > 0xf4 || at + length > bytes.length) return 0;
+  // The second byte rules out overlong forms, surrogates and what lies above U+10FFFF.
+  const second = bytes[at + 1] as number;
+  if (second < (first === 0xe0 ? 0xa0 : first === 0xf0 ? 0x90 : 0x80)) return 0;
+  if (second > (first === 0xed ? 0x9f : first === 0xf4 ? 0x8f : 0xbf)) return 0;
+  for (let i = 2; i < length; i++) if (((bytes[at + i] as number) & 0xc0) !== 0x80) return 0;
+  return length;
+}
+
+/** A printable character stays as it is, and another one becomes `\uNNNN` or `\UNNNNNNNN`. */
+function writeSequence(bytes: Uint8Array, from: number, length: number, target: DataView, offset: number): number {
+  let point = (bytes[from] as number) & (0x7f >> length);
+  for (let i = 1; i < length; i++) point = (point << 6) | ((bytes[from + i] as number) & 0x3f);
+  let at = offset;
+  if (isPrintable(point)) {
+    for (let i = 0; i < length; i++) target.setUint8(at++, bytes[from + i] as number);
+    return at;
+  }
+  const isShort = point < 0x1_0000;
+  target.setUint16(at, isShort ? 0x5c75 : 0x5c55);
+  at += 2;
+  for (let shift = isShort ? 12 : 28; shift >= 0; shift -= 4) {
+    target.setUint8(at++, "0123456789abcdef".charCodeAt((point >> shift) & 15));
+  }
+  return at;
+}
+
+/** By code point: 0 until it is met, then 1 if it is printable and -1 if not. */
+let printability: Int8Array | undefined;
+
+function isPrintable(point: number): boolean {
+  printability ??= new Int8Array(0x11_0000);
+  printability[point] ||= /[\p{L}\p{M}\p{N}\p{P}\p{S}]/u.test(String.fromCodePoint(point)) ? 1 : -1;
+  return printability[point] === 1;
 }
 
 /** An id as etcdctl prints it: hexadecimal, unsigned. */

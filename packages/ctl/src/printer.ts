@@ -1,21 +1,19 @@
 /** The five output formats. Source: etcd etcdctl/ctlv3/command/printer*.go, by their output. */
 
-import { type JsonCodec, toJson } from "@etcd-ts/api";
-import type { ResponseHeader } from "@etcd-ts/api/etcdserverpb";
+import { type JsonCodec, toJson, writeJson } from "@etcd-ts/api";
+import { decodeResponseHeader, encodeResponseHeader, type ResponseHeader, sizeResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import type { KeyValue } from "@etcd-ts/api/mvccpb";
-import { ExitCode, ExitError, hexEscaped, hexId, quote } from "@etcd-ts/cli";
+import { ExitCode, ExitError, hexId } from "@etcd-ts/cli";
+import { Output } from "./output.js";
 
 export const formats = ["fields", "json", "protobuf", "simple", "table"] as const;
 export type Format = (typeof formats)[number];
 
+/** Returns what is to be printed. What may be long is written to the printer's `out` instead, and comes first. */
+type Render = (() => string | Uint8Array) | (() => void);
+
 /** A response in the formats it can be printed in. */
-export interface Printable {
-  readonly simple?: () => string | Uint8Array;
-  readonly fields?: () => string;
-  readonly json?: () => string;
-  readonly protobuf?: () => Uint8Array;
-  readonly table?: () => string;
-}
+export type Printable = { readonly [Name in Format]?: Render };
 
 /** What of a codec the printers use. */
 export interface PrintCodec<M> extends JsonCodec<M> {
@@ -26,19 +24,24 @@ export interface PrintCodec<M> extends JsonCodec<M> {
 export class Printer {
   readonly format: Format;
   readonly hex: boolean;
-  readonly #out: (text: string | Uint8Array) => void;
+  /** For a `Render`, after which it is flushed. */
+  readonly out: Output;
+  readonly #write: (text: string | Uint8Array) => void;
 
-  constructor(format: Format, hex: boolean, out: (text: string | Uint8Array) => void) {
+  constructor(format: Format, hex: boolean, write: (text: string | Uint8Array) => void) {
     this.format = format;
     this.hex = hex;
-    this.#out = out;
+    this.out = new Output(write);
+    this.#write = write;
   }
 
   /** Throws the exit of an unsupported format. */
   print(printable: Printable): void {
     const render = printable[this.format];
     if (render === undefined) throw new ExitError(ExitCode.badFeature, `${this.format} not supported as output format`);
-    this.#out(render());
+    const rest = render();
+    this.out.flush();
+    if (rest !== undefined) this.#write(rest);
   }
 
   /** A response that is plain protobuf: JSON and protobuf need no more than its codec. */
@@ -47,12 +50,25 @@ export class Printer {
     message: M,
     rest: Pick<Printable, "simple" | "fields" | "table">,
   ): void {
-    this.print({ json: () => jsonLine(codec, message), protobuf: () => encoded(codec, message), ...rest });
+    const json = (): void => {
+      this.json(codec, message);
+      this.out.text("\n");
+    };
+    this.print({ json, protobuf: () => encoded(codec, message), ...rest });
   }
 
-  /** A key or value. */
-  bytes(bytes: Uint8Array): string {
-    return this.hex ? hexEscaped(bytes) : Buffer.from(bytes).toString("latin1");
+  /** Writes a message as Go's encoding/json does. */
+  json<M extends object>(codec: JsonCodec<M>, message: M): void {
+    writeJson(codec, message, "go", this.out);
+  }
+
+  /** Writes a list as Go's encoding/json does, for which an empty one is `null`. */
+  jsonList<Item>(items: readonly Item[], write: (item: Item) => void): void {
+    items.forEach((item, i) => {
+      this.out.text(i === 0 ? "[" : ",");
+      write(item);
+    });
+    this.out.text(items.length === 0 ? "null" : "]");
   }
 
   /** `"Name" : id` as fields print ids. */
@@ -73,22 +89,46 @@ export class Printer {
     ].join("");
   }
 
-  /** A pair's fields, each name behind `prefix`. */
-  pairFields(prefix: string, kv: KeyValue): string {
-    return [
-      `"${prefix}Key" : ${quote(kv.key)}\n`,
-      `"${prefix}CreateRevision" : ${kv.createRevision}\n`,
-      `"${prefix}ModRevision" : ${kv.modRevision}\n`,
-      `"${prefix}Version" : ${kv.version}\n`,
-      `"${prefix}Value" : ${quote(kv.value)}\n`,
-      `"${prefix}Lease" : ${this.leaseId(kv.lease)}\n`,
-    ].join("");
+  /** Writes a pair's fields, each name behind `prefix`. */
+  pairFields(prefix: string, kv: KeyValue): void {
+    this.quotedField(prefix, "Key", kv.key);
+    this.#field(prefix, "CreateRevision", String(kv.createRevision));
+    this.#field(prefix, "ModRevision", String(kv.modRevision));
+    this.#field(prefix, "Version", String(kv.version));
+    this.quotedField(prefix, "Value", kv.value);
+    this.#field(prefix, "Lease", this.leaseId(kv.lease));
   }
 
-  /** A pair as two lines, or its value alone. */
-  pair(kv: KeyValue, valueOnly = false): Uint8Array {
-    const lines = valueOnly ? [kv.value] : [kv.key, kv.value];
-    return Buffer.from(lines.map((bytes) => `${this.bytes(bytes)}\n`).join(""), "latin1");
+  /** Writes a field that is a key or a value. */
+  quotedField(prefix: string, name: string, bytes: Uint8Array): void {
+    this.#fieldName(prefix, name);
+    this.out.quoted(bytes);
+    this.out.text("\n");
+  }
+
+  #field(prefix: string, name: string, value: string): void {
+    this.#fieldName(prefix, name);
+    this.out.text(value);
+    this.out.text("\n");
+  }
+
+  #fieldName(prefix: string, name: string): void {
+    this.out.text('"');
+    this.out.text(prefix);
+    this.out.text(name);
+    this.out.text('" : ');
+  }
+
+  /** Writes a pair as two lines, or its value alone. */
+  pair(kv: KeyValue, valueOnly = false): void {
+    if (!valueOnly) this.#line(kv.key);
+    this.#line(kv.value);
+  }
+
+  #line(bytes: Uint8Array): void {
+    if (this.hex) this.out.hex(bytes);
+    else this.out.bytes(bytes);
+    this.out.text("\n");
   }
 }
 
@@ -102,7 +142,9 @@ export function encoded<M>(codec: PrintCodec<M>, message: M): Uint8Array {
   return bytes;
 }
 
-/** The members of a header without the braces, for responses that Go's client flattens. */
-export function headerMembers(codec: JsonCodec<ResponseHeader>, header: ResponseHeader): string {
-  return toJson(codec, header, "go").slice(1, -1);
-}
+export const headerCodec: PrintCodec<ResponseHeader> = {
+  typeName: "etcdserverpb.ResponseHeader",
+  decode: decodeResponseHeader,
+  size: sizeResponseHeader,
+  encode: encodeResponseHeader,
+};

@@ -51,12 +51,13 @@ export function readDel(args: readonly string[], flags: FlagValues): { key: Uint
 export function printDel(response: WithHeader<DeleteRangeResponse>, printer: Printer): void {
   const { header, deleted, prevKvs } = response;
   printer.message(kv.deleteRange.response, response, {
-    simple: () => Buffer.concat([Buffer.from(`${deleted}\n`), ...prevKvs.map((pair) => printer.pair(pair))]),
-    fields: () =>
-      [
-        printer.header(header),
-        `"Deleted" : ${deleted}\n`,
-        ...prevKvs.map((pair) => printer.pairFields("Prev", pair)),
-      ].join(""),
+    simple: () => {
+      printer.out.text(`${deleted}\n`);
+      for (const pair of prevKvs) printer.pair(pair);
+    },
+    fields: () => {
+      printer.out.text(`${printer.header(header)}"Deleted" : ${deleted}\n`);
+      for (const pair of prevKvs) printer.pairFields("Prev", pair);
+    },
   });
 }

@@ -130,12 +130,13 @@ export function printGet(
 ): void {
   const { header, kvs, more, count } = response;
   printer.message(kv.range.response, response, {
-    simple: () => Buffer.concat(kvs.map((pair) => printer.pair(pair, valueOnly))),
-    fields: () =>
-      [
-        header === undefined ? "" : printer.header(header),
-        ...kvs.map((pair) => printer.pairFields("", pair)),
-        `"More" : ${more}\n"Count" : ${count}\n`,
-      ].join(""),
+    simple: () => {
+      for (const pair of kvs) printer.pair(pair, valueOnly);
+    },
+    fields: () => {
+      if (header !== undefined) printer.out.text(printer.header(header));
+      for (const pair of kvs) printer.pairFields("", pair);
+      printer.out.text(`"More" : ${more}\n"Count" : ${count}\n`);
+    },
   });
 }

@@ -1,25 +1,15 @@
-import { lease } from "@etcd-ts/api";
+import { lease, toJson } from "@etcd-ts/api";
 import type { LeaseKeepAliveResponse, ResponseHeader } from "@etcd-ts/api/etcdserverpb";
-import {
-  createResponseHeader,
-  decodeResponseHeader,
-  encodeResponseHeader,
-  sizeResponseHeader,
-} from "@etcd-ts/api/etcdserverpb";
-import { badArguments, ExitCode, ExitError, flag, hexId, parseInt64, quote } from "@etcd-ts/cli";
+import { createResponseHeader } from "@etcd-ts/api/etcdserverpb";
+import { badArguments, ExitCode, ExitError, flag, hexId, parseInt64 } from "@etcd-ts/cli";
 import { isEtcdError } from "@etcd-ts/client";
 import { leaseId } from "../arguments.js";
 import type { Command } from "../context.js";
 import { messageOf } from "../error-text.js";
-import { encoded, headerMembers, type Printer } from "../printer.js";
+import { encoded, headerCodec, type Printer } from "../printer.js";
 import { groups } from "./groups.js";
 
-const headerCodec = {
-  typeName: "etcdserverpb.ResponseHeader",
-  decode: decodeResponseHeader,
-  size: sizeResponseHeader,
-  encode: encodeResponseHeader,
-};
+const space = Uint8Array.of(0x20);
 
 export const leaseCommand: Command = {
   name: "lease",
@@ -118,22 +108,27 @@ export const leaseCommand: Command = {
         const { client, printer } = await connect();
         const response = await badConnection(client.lease.timeToLive(asked, { keys }));
         const { header, id, ttl, grantedTtl } = response;
+        const { out } = printer;
         printer.print({
           simple: () => {
             if (grantedTtl === 0 && ttl === -1) return `lease ${shown(id)} already expired\n`;
-            const names = response.keys.map((key) => Buffer.from(key).toString()).join(" ");
+            const names = Buffer.concat(response.keys.flatMap((key) => [space, key])).toString("utf8", 1);
             const attached = keys ? `, attached keys([${names}])` : "";
             return `lease ${shown(id)} granted with TTL(${grantedTtl}s), remaining(${ttl}s)${attached}\n`;
           },
-          fields: () =>
-            [
-              `${printer.header(header)}"ID" : ${printer.leaseId(id)}\n"TTL" : ${ttl}\n"GrantedTTL" : ${grantedTtl}\n`,
-              ...response.keys.map((key) => `"Key" : ${quote(key)}\n`),
-            ].join(""),
+          fields: () => {
+            out.text(`${printer.header(header)}"ID" : ${printer.leaseId(id)}\n`);
+            out.text(`"TTL" : ${ttl}\n"GrantedTTL" : ${grantedTtl}\n`);
+            for (const key of response.keys) printer.quotedField("", "Key", key);
+          },
           json: () => {
-            const list = response.keys.map((key) => `"${Buffer.from(key).toString("base64")}"`).join(",");
-            const members = `"id":${id},"ttl":${ttl},"granted-ttl":${grantedTtl}`;
-            return flat(header, `${members},"keys":${response.keys.length === 0 ? "null" : `[${list}]`}`);
+            out.text(`{${headerMembers(header)},"id":${id},"ttl":${ttl},"granted-ttl":${grantedTtl},"keys":`);
+            printer.jsonList(response.keys, (key) => {
+              out.text('"');
+              out.base64(key);
+              out.text('"');
+            });
+            out.text("}\n");
           },
           protobuf: () => encoded(headerCodec, header),
         });
@@ -156,7 +151,11 @@ function shown(id: bigint): string {
 
 /** Go's client puts the header's members beside the others. */
 function flat(header: ResponseHeader, members: string): string {
-  return `{${headerMembers(headerCodec, header)},${members}}\n`;
+  return `{${headerMembers(header)},${members}}\n`;
+}
+
+function headerMembers(header: ResponseHeader): string {
+  return toJson(headerCodec, header, "go").slice(1, -1);
 }
 
 async function badConnection<T>(response: Promise<T>): Promise<T> {

@@ -89,7 +89,13 @@ export function readPut(args: readonly string[], flags: FlagValues, input?: Uint
 export function printPut(response: WithHeader<PutResponse>, printer: Printer): void {
   const { header, prevKv } = response;
   printer.message(kv.put.response, response, {
-    simple: () => Buffer.concat([Buffer.from("OK\n"), prevKv === undefined ? Buffer.of() : printer.pair(prevKv)]),
-    fields: () => printer.header(header) + (prevKv === undefined ? "" : printer.pairFields("Prev", prevKv)),
+    simple: () => {
+      printer.out.text("OK\n");
+      if (prevKv !== undefined) printer.pair(prevKv);
+    },
+    fields: () => {
+      printer.out.text(printer.header(header));
+      if (prevKv !== undefined) printer.pairFields("Prev", prevKv);
+    },
   });
 }

@@ -16,7 +16,7 @@ import {
 } from "@etcd-ts/cli";
 import { type Compare, type CompareOperator, compare, type Op, op, type WithHeader } from "@etcd-ts/client";
 import type { Command } from "../context.js";
-import { Printer } from "../printer.js";
+import type { Printer } from "../printer.js";
 import { splitWords } from "../words.js";
 import { delCommand, printDel, readDel } from "./del.js";
 import { getCommand, printGet, readGet } from "./get.js";
@@ -162,25 +162,21 @@ function printTxn(response: WithHeader<TxnResponse>, printer: Printer): void {
   const { header, succeeded, responses } = response;
   printer.message(kv.txn.response, response, {
     simple: () => {
-      const parts = responses.map((response) => Buffer.from(rendered(response, printer)));
-      const blank = Buffer.from("\n");
-      return Buffer.concat([
-        Buffer.from(`${succeeded ? "SUCCESS" : "FAILURE"}\n`),
-        ...parts.flatMap((part) => [blank, part]),
-      ]);
+      printer.out.text(succeeded ? "SUCCESS\n" : "FAILURE\n");
+      for (const each of responses) {
+        printer.out.text("\n");
+        printResponse(each, printer);
+      }
     },
-    fields: () =>
-      [
-        `${printer.header(header)}"Succeeded" : ${succeeded}\n`,
-        ...responses.map((response) => Buffer.from(rendered(response, printer)).toString()),
-      ].join(""),
+    fields: () => {
+      printer.out.text(`${printer.header(header)}"Succeeded" : ${succeeded}\n`);
+      for (const each of responses) printResponse(each, printer);
+    },
   });
 }
 
 /** What the request alone would have printed. */
-function rendered({ response }: ResponseOp, { format, hex }: Printer): Uint8Array {
-  const parts: (string | Uint8Array)[] = [];
-  const printer = new Printer(format, hex, (text) => parts.push(text));
+function printResponse({ response }: ResponseOp, printer: Printer): void {
   switch (response?.kind) {
     case "responseRange":
       printGet(withHeader(response.value), printer);
@@ -197,7 +193,6 @@ function rendered({ response }: ResponseOp, { format, hex }: Printer): Uint8Arra
     case undefined:
       break;
   }
-  return Buffer.concat(parts.map((part) => Buffer.from(part)));
 }
 
 function withHeader<T extends { readonly header: TxnResponse["header"] }>(response: T): WithHeader<T> {

@@ -1,8 +1,8 @@
 /** Prints what happens to a key or a range, from the command line or line by line. */
 
 import { watch } from "@etcd-ts/api";
-import { createWatchResponse, type WatchResponse as WireWatchResponse } from "@etcd-ts/api/etcdserverpb";
-import { type Event, Event_EventType } from "@etcd-ts/api/mvccpb";
+import { createResponseHeader, createWatchResponse, type WatchResponse as WireWatchResponse } from "@etcd-ts/api/etcdserverpb";
+import { decodeEvent, type Event, Event_EventType } from "@etcd-ts/api/mvccpb";
 import {
   badArguments,
   ExitCode,
@@ -20,7 +20,7 @@ import { isCompactedError, isEtcdError, type Watcher, type WatchResponse } from 
 import { argumentBytes } from "../arguments.js";
 import type { Command, Connected, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
-import { encoded, jsonLine, type Printer } from "../printer.js";
+import { encoded, headerCodec, type Printer } from "../printer.js";
 import { splitWords } from "../words.js";
 import { groups } from "./groups.js";
 
@@ -109,7 +109,7 @@ async function follow({ io, printer }: Following, watcher: Watcher, command: rea
     for await (const response of watcher) {
       if (response.events.length === 0) io.out(`progress notify: ${response.header.revision}\n`);
       printWatch(response, printer);
-      for (const event of response.events) await execute(io, command, response, event);
+      if (command.length > 0) for (const event of response.events) await execute(io, command, response, event);
     }
   } catch (error) {
     if (!isEtcdError(error)) throw error;
@@ -119,10 +119,9 @@ async function follow({ io, printer }: Following, watcher: Watcher, command: rea
 }
 
 async function execute(io: Io, command: readonly string[], { header }: WatchResponse, event: Event): Promise<void> {
-  if (command.length === 0) return;
   const failure = await io.execute(command, {
     ETCD_WATCH_REVISION: String(header.revision),
-    ETCD_WATCH_EVENT_TYPE: quote(event.type === Event_EventType.DELETE ? "DELETE" : "PUT"),
+    ETCD_WATCH_EVENT_TYPE: quote(typeName(event)),
     ETCD_WATCH_KEY: quote(event.kv?.key ?? ""),
     ETCD_WATCH_VALUE: quote(event.kv?.value ?? ""),
   });
@@ -174,27 +173,32 @@ function readLine(words: readonly string[]): ParsedFlags {
 
 function printWatch({ header, events }: WatchResponse, printer: Printer): void {
   printer.print({
-    simple: () => Buffer.concat(events.map((event) => simpleEvent(event, printer))),
-    fields: () => [printer.header(header), ...events.map((event) => fieldsEvent(event, printer))].join(""),
-    json: () => jsonWatch(createWatchResponse({ header, events })),
+    simple: () => {
+      for (const event of events) simpleEvent(event, printer);
+    },
+    fields: () => {
+      printer.out.text(printer.header(header));
+      for (const event of events) fieldsEvent(event, printer);
+    },
+    json: () => jsonWatch(createWatchResponse({ header, events }), printer),
     protobuf: () => encoded(watch.watch.response, createWatchResponse({ header, events })),
   });
 }
 
-function simpleEvent({ type, kv, prevKv }: Event, printer: Printer): Uint8Array {
-  return Buffer.concat([
-    Buffer.from(type === Event_EventType.DELETE ? "DELETE\n" : "PUT\n"),
-    prevKv === undefined ? Buffer.of() : printer.pair(prevKv),
-    kv === undefined ? Buffer.of() : printer.pair(kv),
-  ]);
+function typeName({ type }: Event): string {
+  return type === Event_EventType.DELETE ? "DELETE" : "PUT";
 }
 
-function fieldsEvent({ type, kv, prevKv }: Event, printer: Printer): string {
-  return [
-    `"Type" : ${type === Event_EventType.DELETE ? "DELETE" : "PUT"}\n`,
-    prevKv === undefined ? "" : printer.pairFields("Prev", prevKv),
-    kv === undefined ? "" : printer.pairFields("", kv),
-  ].join("");
+function simpleEvent(event: Event, printer: Printer): void {
+  printer.out.text(`${typeName(event)}\n`);
+  if (event.prevKv !== undefined) printer.pair(event.prevKv);
+  if (event.kv !== undefined) printer.pair(event.kv);
+}
+
+function fieldsEvent(event: Event, printer: Printer): void {
+  printer.out.text(`"Type" : ${typeName(event)}\n`);
+  if (event.prevKv !== undefined) printer.pairFields("Prev", event.prevKv);
+  if (event.kv !== undefined) printer.pairFields("", event.kv);
 }
 
 function printCanceled(watcher: Watcher, error: Error, printer: Printer): void {
@@ -204,17 +208,19 @@ function printCanceled(watcher: Watcher, error: Error, printer: Printer): void {
   printer.print({
     simple: () => "",
     fields: () => printer.header(header),
-    json: () => jsonWatch(response),
+    json: () => jsonWatch(response, printer),
     protobuf: () => encoded(watch.watch.response, response),
   });
 }
 
+const eventCodec = { typeName: "mvccpb.Event", decode: decodeEvent };
+
 /** Go's client has a struct of its own for these. */
-function jsonWatch(response: WireWatchResponse): string {
-  const inner = jsonLine(watch.watch.response, createWatchResponse({ header: response.header }));
-  const header = /^\{"header":(.*)\}\n$/.exec(inner)?.[1] ?? "{}";
-  const events = jsonLine(watch.watch.response, createWatchResponse({ events: response.events }));
-  const list = /^\{"events":(.*)\}\n$/.exec(events)?.[1] ?? "null";
-  const { compactRevision, canceled, created } = response;
-  return `{"Header":${header},"Events":${list},"CompactRevision":${compactRevision},"Canceled":${canceled},"Created":${created},"CancelReason":""}\n`;
+function jsonWatch({ header, events, compactRevision, canceled, created }: WireWatchResponse, printer: Printer): void {
+  const { out } = printer;
+  out.text('{"Header":');
+  printer.json(headerCodec, header ?? createResponseHeader());
+  out.text(',"Events":');
+  printer.jsonList(events, (event) => printer.json(eventCodec, event));
+  out.text(`,"CompactRevision":${compactRevision},"Canceled":${canceled},"Created":${created},"CancelReason":""}\n`);
 }

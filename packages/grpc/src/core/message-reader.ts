@@ -9,7 +9,10 @@ import { readUint32 } from "./protocol.js";
 import { quote } from "./timeout.js";
 
 export const messagePrefixBytes = 5;
-/** The most that a client allocates for a message on the strength of its announced length. */
+/**
+ * The most that a client allocates for a message on the strength of its announced length alone. Once that much has come,
+ * it allocates the whole: pages take no memory until they are written, and growing in steps would write them twice.
+ */
 const believedBytesMax = 1024 * 1024;
 
 /** Inflates a gzip member: its bytes, or why not. Must not produce more than `sizeMax` bytes. */
@@ -187,8 +190,8 @@ export class MessageReader {
       announced = messagePrefixBytes + readUint32(bytes, start + 1);
     }
     if (needed > announced) return 2 * needed;
-    const isKnown = announced < Number.MAX_SAFE_INTEGER;
-    return Math.min(Math.max(2 * needed, isKnown && !this.#config.server ? believedBytesMax : 0), announced);
+    if (this.#config.server || announced === Number.MAX_SAFE_INTEGER) return Math.min(2 * needed, announced);
+    return needed > believedBytesMax ? announced : Math.min(believedBytesMax, announced);
   }
 }
 
