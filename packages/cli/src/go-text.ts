@@ -67,20 +67,22 @@ const escapes: Readonly<Record<string, string>> = {
   '"': '\\"',
 };
 
-const escaped: ReadonlyMap<string, string> = new Map(Object.entries(escapes).map(([meant, written]) => [written, meant]));
+const escaped: ReadonlyMap<string, string> = new Map(
+  Object.entries(escapes).map(([meant, written]) => [written, meant]),
+);
 
 /** The text of a Go string literal in double quotes. Source: Go strconv.Unquote. Throws SyntaxError. */
 export function unquote(literal: string): string {
-  return literal.slice(1, -1).replace(escapeForm, (written, hex, code) => {
-    if (hex !== undefined) return String.fromCharCode(Number.parseInt(hex, 16));
-    if (code !== undefined) return String.fromCodePoint(Number.parseInt(code, 16));
+  return literal.slice(1, -1).replace(escapeForm, (written) => {
+    if (written.length > 2) return String.fromCharCode(Number.parseInt(written.slice(2), 16));
     const meant = escaped.get(written);
     if (meant === undefined) throw new SyntaxError("invalid syntax");
     return meant;
   });
 }
 
-const escapeForm = /\\(?:x([0-9a-f]{2})|u([0-9a-f]{4})|[\s\S])/gi;
+/** Without groups, for which `replace` would keep an array for each match. */
+const escapeForm = /\\(?:x[0-9a-f]{2}|u[0-9a-f]{4}|[\s\S])/gi;
 
 /** The most that `writeQuoted` and `writeHexEscaped` need for a byte. */
 export const escapedBytesPerByte = 4;

@@ -6,3 +6,12 @@ it("splits a line into words", () => {
   expect(splitWords('"\\n\\t\\x41\\u00e4\\\\"')).toEqual(["\n\tAä\\"]);
   expect(() => splitWords('"\\q"')).toThrow("invalid syntax");
 });
+
+it("ends a quoted word only at a quote that is not escaped", () => {
+  expect(splitWords(String.raw`"" "a\\" "b\\\" c" d`)).toEqual(["", "a\\", 'b\\" c', "d"]);
+});
+
+it("takes a quoted value of many megabytes", () => {
+  const value = "v".repeat(12_000_000);
+  expect(splitWords(`put key "${value}"`).map((word) => word.length)).toEqual([3, 3, value.length]);
+});

@@ -2,7 +2,13 @@
 
 import { ExitCode, ExitError, textOf, unquote } from "@etcd-ts/cli";
 
-const pattern = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\s]\S*/g;
+/**
+ * The source of a pattern for a literal in double quotes, which ends at the first quote behind an even number of
+ * backslashes. A repeated alternative would need stack for each character, and overflow for a value of megabytes.
+ */
+export const quotedWord: string = String.raw`"[\s\S]*?(?<!\\)(?:\\\\)*"`;
+
+const pattern = new RegExp(String.raw`${quotedWord}|'[^']*'|[^'"\s]\S*`, "g");
 
 /** Quoted words lose their quotes; within double quotes a backslash escapes, as in Go. Throws ExitError. */
 export function splitWords(line: string): string[] {

@@ -17,7 +17,7 @@ import {
 import { type Compare, type CompareOperator, compare, type Op, op, type WithHeader } from "@etcd-ts/client";
 import type { Command } from "../context.js";
 import type { Printer } from "../printer.js";
-import { splitWords } from "../words.js";
+import { quotedWord, splitWords } from "../words.js";
 import { delCommand, printDel, readDel } from "./del.js";
 import { getCommand, printGet, readGet } from "./get.js";
 import { groups } from "./groups.js";
@@ -69,14 +69,15 @@ async function readBlock(lines: AsyncIterableIterator<string>): Promise<string[]
 }
 
 const operators: ReadonlySet<string> = new Set(["=", "!=", ">", "<"]);
+const quotedAndRest = new RegExp(String.raw`^\s*(${quotedWord})([\s\S]*)$`);
 
 /** `target("key") op "value"`. Source: etcdctl, which reads it with Go's fmt.Sscanf. */
 function readCompare(line: string): Compare {
   const [, target, rest = ""] = /^([^(]*)\(([\s\S]*)$/.exec(line) ?? [];
   if (target === undefined) throw invalid(`malformed comparison: ${line}`);
-  const [, key, afterKey = ""] = /^\s*("(?:[^"\\]|\\.)*")([\s\S]*)$/.exec(rest) ?? [];
+  const [, key, afterKey = ""] = quotedAndRest.exec(rest) ?? [];
   const [, operator = "", afterOperator = ""] = /^\)\s*(\S+)([\s\S]*)$/.exec(afterKey) ?? [];
-  const [, value] = /^\s*("(?:[^"\\]|\\.)*")/.exec(afterOperator) ?? [];
+  const [, value] = quotedAndRest.exec(afterOperator) ?? [];
   if (key === undefined || value === undefined) {
     throw invalid(`malformed comparison: ${line}; got ${target}(${key ?? '""'}) ${operator} ""`);
   }

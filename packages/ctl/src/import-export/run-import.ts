@@ -19,14 +19,19 @@ const differenceExitCode = 8;
 export async function runImport({ io, connect }: Context, options: ImportOptions): Promise<void> {
   const input = await readInput(io, options);
   const connected = await connect(options.path === "-" ? refusePrompt : undefined);
-  connected.printer.print({ simple: () => "" });
+  const { printer } = connected;
+  printer.print({ simple: () => "" });
   const cluster = new GrpcCluster(connected);
   const plan = await makePlan(io, cluster, input, options);
   // A closed pipe ends the process at once. After `--apply | head`, the lines so far would look like changes that were made.
   const onExit = (): void => io.error("The output was closed before the difference was shown. Nothing was changed.\n");
   if (options.applies) process.once("exit", onExit);
   try {
-    for (const line of planLines(plan, options)) io.out(`${line}\n`);
+    printer.print({
+      simple: () => {
+        for (const line of planLines(plan, options)) printer.out.text(`${line}\n`);
+      },
+    });
   } finally {
     process.off("exit", onExit);
   }

@@ -3,26 +3,21 @@
  * do, serve as keys of maps, and are what `atob` and `btoa` speak.
  */
 
+import { bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
+
 export type ByteText = string;
 
 const encoder = new TextEncoder();
 const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-export function toBytes(text: ByteText): Uint8Array {
-  const bytes = new Uint8Array(text.length);
-  for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
-  return bytes;
-}
+export const toBytes: (text: ByteText) => Uint8Array = bytesFromLatin1;
 
 export function fromBytes(bytes: Uint8Array): ByteText {
-  const parts: string[] = [];
-  // As arguments of one call, more of them would not fit on the stack.
-  for (let at = 0; at < bytes.length; at += 8192) parts.push(String.fromCharCode(...bytes.subarray(at, at + 8192)));
-  return parts.join("");
+  return latin1FromBytes(bytes);
 }
 
 export function encodeText(text: string): ByteText {
-  return fromBytes(encoder.encode(text));
+  return /[\x80-\uffff]/.test(text) ? fromBytes(encoder.encode(text)) : text;
 }
 
 /** Undefined when the bytes are no UTF-8. */
