@@ -4,7 +4,8 @@
  * is what is bundled; who embeds a member imports those. Not minified: names in stack traces stay, and with
  * `NODE_OPTIONS=--enable-source-maps` they name the compiled files.
  *
- * Beside each bundle lies the code that V8 made of it while the program did what it usually does (code-cache.ts).
+ * What a program imports on demand is in further files, which have no code cache. Beside each program's own file lies
+ * the code that V8 made of it while the program did what it usually does (code-cache.ts).
  *
  *   npm run build
  */
@@ -77,6 +78,8 @@ for (const { directory, programs, libraries, threads } of bundles) {
       // Its main file is UMD, which hides its imports from a bundler.
       resolve: { alias: { "jsonc-parser": resolve("node_modules/jsonc-parser/lib/esm/main.js") } },
       external: name in libraries ? [] : Object.values(libraries),
+      // Its native module would be loaded by programs that lock no file.
+      treeshake: { moduleSideEffects: [{ test: /node_modules.fs-native-extensions/, sideEffects: false }] },
       logLevel: "warn",
       // One file for the program: a member that only prints its version loads it whole, most of it unread.
       checks: { ineffectiveDynamicImport: false, eval: name in programs },

@@ -8,7 +8,10 @@ const onDemand =
   "async_hooks|child_process|crypto|dgram|dns|fs/promises|http|https|os|readline|timers/promises|tls|tty|v8|worker_threads|zlib";
 
 /** A default or namespace import is followed by a conversion that lists the module's members, and stays as it is. */
-const namedImport = new RegExp(`^let ([\\w$]+) = (require\\("node:(?:${onDemand})"\\));$(?!\\n[\\w$]+ = .*\\(\\1\\b)`, "gm");
+const namedImport = new RegExp(
+  `^let ([\\w$]+) = (require\\("node:(?:${onDemand})"\\));$(?!\\n[\\w$]+ = .*\\(\\1\\b)`,
+  "gm",
+);
 
 /** Takes and returns the bundler's CommonJS output. Lines keep their numbers. */
 export function withBuiltinsOnDemand(code: string): string {

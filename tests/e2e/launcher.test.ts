@@ -110,6 +110,7 @@ test("the launcher changes neither the priority nor a V8 flag", () => {
 test.each([
   ["etcd", programs.etcd.bundle],
   ["etcdctl", programs.etcdctl.bundle],
+  ["etcdutl", programs.etcdutl.bundle],
 ])("the build leaves a code cache that a start of %s accepts", (_, bundle) => {
   const script = `
     const { run } = require("./bin/start.js");

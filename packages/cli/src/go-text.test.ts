@@ -18,6 +18,23 @@ describe("Go's text", () => {
   });
 
   it.each([
+    ["c280", "\\u0080"],
+    ["c1bf", "\\xc1\\xbf"],
+    ["e09fbf", "\\xe0\\x9f\\xbf"],
+    ["e0a080", "\u0800"],
+    ["e29c", "\\xe2\\x9c"],
+    ["e29c41", "\\xe2\\x9cA"],
+    ["efbbbf", "\\ufeff"],
+    ["efbfbd", "\ufffd"],
+    ["f08fbfbf", "\\xf0\\x8f\\xbf\\xbf"],
+    ["f48fbfbf", "\\U0010ffff"],
+    ["f4908080", "\\xf4\\x90\\x80\\x80"],
+    ["f5808080", "\\xf5\\x80\\x80\\x80"],
+  ])("quotes the bytes %s, at the edge of UTF-8", (hex, quoted) => {
+    expect(quote(Buffer.from(hex, "hex"))).toBe(`"${quoted}"`);
+  });
+
+  it.each([
     ["2s", 2000],
     ["1m30s", 90_000],
     ["1.5h", 5_400_000],

@@ -1,7 +1,12 @@
 /** The five output formats. Source: etcd etcdctl/ctlv3/command/printer*.go, by their output. */
 
 import { type JsonCodec, toJson, writeJson } from "@etcd-ts/api";
-import { decodeResponseHeader, encodeResponseHeader, type ResponseHeader, sizeResponseHeader } from "@etcd-ts/api/etcdserverpb";
+import {
+  decodeResponseHeader,
+  encodeResponseHeader,
+  type ResponseHeader,
+  sizeResponseHeader,
+} from "@etcd-ts/api/etcdserverpb";
 import type { KeyValue } from "@etcd-ts/api/mvccpb";
 import { ExitCode, ExitError, hexId } from "@etcd-ts/cli";
 import { Output } from "./output.js";

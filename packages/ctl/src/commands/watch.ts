@@ -1,7 +1,11 @@
 /** Prints what happens to a key or a range, from the command line or line by line. */
 
 import { watch } from "@etcd-ts/api";
-import { createResponseHeader, createWatchResponse, type WatchResponse as WireWatchResponse } from "@etcd-ts/api/etcdserverpb";
+import {
+  createResponseHeader,
+  createWatchResponse,
+  type WatchResponse as WireWatchResponse,
+} from "@etcd-ts/api/etcdserverpb";
 import { decodeEvent, type Event, Event_EventType } from "@etcd-ts/api/mvccpb";
 import {
   badArguments,
