@@ -7,13 +7,16 @@
 const onDemand =
   "async_hooks|child_process|crypto|dgram|dns|fs/promises|http|https|os|readline|timers/promises|tls|tty|v8|worker_threads|zlib";
 
-/** A default or namespace import is followed by a conversion that lists the module's members, and stays as it is. */
-const namedImport = new RegExp(
-  `^let ([\\w$]+) = (require\\("node:(?:${onDemand})"\\));$(?!\\n[\\w$]+ = .*\\(\\1\\b)`,
-  "gm",
-);
+/** For a default or namespace import, the next line converts the module. */
+const builtinImport = new RegExp(String.raw`^let ([\w$]+) = require\("node:(?:${onDemand})"\);$(?:\n\1 = .*;$)?`, "gm");
 
-/** Takes and returns the bundler's CommonJS output. Lines keep their numbers. */
+/**
+ * Takes and returns the bundler's CommonJS output. Lines keep their numbers. Until it is loaded, a namespace has no members
+ * to list, so code must read them by name.
+ */
 export function withBuiltinsOnDemand(code: string): string {
-  return code.replace(namedImport, "let $1 = new Proxy({}, { get: (_, member) => ($1 = $2)[member] });");
+  return code.replace(builtinImport, (lines, name: string) => {
+    const load = lines.slice("let ".length);
+    return `let ${name} = new Proxy({}, { get: (_, member) => { ${load} return ${name}[member]; } });`;
+  });
 }
