@@ -1,0 +1,22 @@
+/**
+ * A bundle requires all of Node's modules at its top, although most commands use few of them. Together they take longer
+ * to load than Node takes to start, so here each is loaded when one of its members is first read.
+ */
+
+/** Not those that every program needs or that the request path reads: V8 cannot inline a variable that is assigned twice. */
+const onDemand =
+  "async_hooks|child_process|crypto|dgram|dns|fs/promises|http|https|os|readline|timers/promises|tls|tty|v8|worker_threads|zlib";
+
+/** For a default or namespace import, the next line converts the module. */
+const builtinImport = new RegExp(String.raw`^let ([\w$]+) = require\("node:(?:${onDemand})"\);$(?:\n\1 = .*;$)?`, "gm");
+
+/**
+ * Takes and returns the bundler's CommonJS output. Lines keep their numbers. Until it is loaded, a namespace has no members
+ * to list, so code must read them by name.
+ */
+export function withBuiltinsOnDemand(code: string): string {
+  return code.replace(builtinImport, (lines, name: string) => {
+    const load = lines.slice("let ".length);
+    return `let ${name} = new Proxy({}, { get: (_, member) => { ${load} return ${name}[member]; } });`;
+  });
+}
