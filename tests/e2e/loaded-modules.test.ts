@@ -144,9 +144,14 @@ test("a member", () => {
 });
 
 test.each([
-  ["gateway", "ready to proxy client requests", metrics],
+  ["gateway", "ready to proxy client requests", []],
   ["grpc-proxy", "started gRPC proxy", [...metrics, "crypto"]],
 ])("etcd %s", async (command, readyText, own) => {
   const words = [command, "start", `--endpoints=${member.clientUrl}`, `--listen-addr=127.0.0.1:${await freePort()}`];
-  expectOnly(await loadedBy("server/bundle/proxies.cjs", ["etcd", ...words], readyText), logging, own);
+  const loaded = await loadedBy("server/bundle/proxies.cjs", ["etcd", ...words], readyText);
+  expectOnly(
+    loaded.filter((name) => !name.startsWith("proxies-")),
+    logging,
+    own,
+  );
 });

@@ -10,14 +10,13 @@ import {
   type Invocation,
   nameProcess,
   nodeIo,
+  type Program,
   runProgram,
   withoutSecrets,
 } from "@etcd-ts/cli";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
 import { useProxy } from "@etcd-ts/grpc";
 import { endBySignal, killIfLogBlocksExit, printText } from "@etcd-ts/server/internal";
-import { consoleCommand } from "./console/command.js";
-import { grpcProxyCommand } from "./grpc/command.js";
 import { proxyLogger } from "./logger.js";
 import { gatewayCommand } from "./tcp/command.js";
 
@@ -27,17 +26,21 @@ if (process.argv[2] !== "gateway") useProxy(process.env);
 
 const logger = proxyLogger("info");
 
-const root: Command<Invocation> = {
-  name: "etcd",
-  short: "etcd server",
-  commands: [
-    consoleCommand(logger),
-    { name: "gateway", short: "gateway related command", commands: [gatewayCommand(logger)] },
-    { name: "grpc-proxy", short: "grpc-proxy related command", commands: [grpcProxyCommand] },
-  ],
-};
+const root: Command<Invocation> = { name: "etcd", short: "etcd server" };
 
-const program = { root, execute: (run: (invocation: Invocation) => Promise<void>, made: Invocation) => run(made) };
+const program: Program<Invocation> = {
+  root,
+  commandLoaders: {
+    console: async () => (await import("./console/command.js")).consoleCommand(logger),
+    gateway: () => ({ name: "gateway", short: "gateway related command", commands: [gatewayCommand(logger)] }),
+    "grpc-proxy": async () => ({
+      name: "grpc-proxy",
+      short: "grpc-proxy related command",
+      commands: [(await import("./grpc/command.js")).grpcProxyCommand],
+    }),
+  },
+  execute: (run, invocation) => run(invocation),
+};
 const io = Object.assign(nodeIo(), { error: (text: string) => printText("stderr", withoutSecrets(text)) });
 exitOnSignalsAsFirstProcess();
 ignoreUnusedSignals();
