@@ -71,18 +71,35 @@ const escaped: ReadonlyMap<string, string> = new Map(
   Object.entries(escapes).map(([meant, written]) => [written, meant]),
 );
 
-/** The text of a Go string literal in double quotes. Source: Go strconv.Unquote. Throws SyntaxError. */
+/**
+ * The text of a Go string literal in double quotes. An escaped byte above 0x7f becomes a lone surrogate, as in PEP 383, which
+ * `unquotedBytes` turns into that byte. Source: Go strconv.Unquote. Throws SyntaxError.
+ */
 export function unquote(literal: string): string {
   return literal.slice(1, -1).replace(escapeForm, (written) => {
-    if (written.length > 2) return String.fromCharCode(Number.parseInt(written.slice(2), 16));
-    const meant = escaped.get(written);
+    const meant = written.length > 2 ? numberedCharacter(written) : escaped.get(written);
     if (meant === undefined) throw new SyntaxError("invalid syntax");
     return meant;
   });
 }
 
+function numberedCharacter(written: string): string | undefined {
+  const kind = written.charAt(1);
+  const code = kind <= "7" ? Number.parseInt(written.slice(1), 8) : Number.parseInt(written.slice(2), 16);
+  if (kind !== "u" && kind !== "U") return String.fromCharCode(code < 0x80 ? code : byteSurrogates + code);
+  return code > 0x10_ffff || (code >= 0xd800 && code < 0xe000) ? undefined : String.fromCodePoint(code);
+}
+
+const byteSurrogates = 0xdc00;
+
+/** A text as UTF-8, with the bytes that `unquote` has put into it. */
+export function unquotedBytes(text: string): Uint8Array {
+  const parts = text.split(/([\udc80-\udcff]+)/u);
+  return Buffer.concat(parts.map((part, at) => Buffer.from(part, at % 2 === 0 ? "utf8" : "latin1")));
+}
+
 /** Without groups, for which `replace` would keep an array for each match. */
-const escapeForm = /\\(?:x[0-9a-f]{2}|u[0-9a-f]{4}|[\s\S])/gi;
+const escapeForm = /\\(?:x[\da-fA-F]{2}|u[\da-fA-F]{4}|U[\da-fA-F]{8}|[0-3][0-7]{2}|[\s\S])/g;
 
 /** The most that `writeQuoted` and `writeHexEscaped` need for a byte. */
 export const escapedBytesPerByte = 4;

@@ -20,7 +20,17 @@ export { badArguments, ExitCode, ExitError, fileErrorText, textOf } from "./exit
 export { exitOnSignalsAsFirstProcess, signalListenerCount } from "./first-process.js";
 export type { FlagSpec, FlagValues } from "./flags.js";
 export { FlagError, type ParsedFlags, parseFlags } from "./flags.js";
-export { formatDuration, hexEscaped, hexId, humanBytes, parseInt64, parseUint64, quote, unquote } from "./go-text.js";
+export {
+  formatDuration,
+  hexEscaped,
+  hexId,
+  humanBytes,
+  parseInt64,
+  parseUint64,
+  quote,
+  unquote,
+  unquotedBytes,
+} from "./go-text.js";
 export { flagLines, helpFlag, usageText } from "./help.js";
 export { nodeIo } from "./node-io.js";
 export { escapeControls, printable, shortened } from "./printable.js";

@@ -1,6 +1,6 @@
 /** Arguments that several commands share. */
 
-import { badArguments, parseInt64, parseUint64 } from "@etcd-ts/cli";
+import { badArguments, parseInt64, parseUint64, unquotedBytes } from "@etcd-ts/cli";
 import { messageOf } from "./error-text.js";
 
 /** A lease id in hexadecimal. */
@@ -21,12 +21,10 @@ export function memberId(text: string): bigint {
   }
 }
 
-/** Arguments are text in the terminal's encoding: keys and values are its bytes. */
+/** Arguments are text in the terminal's encoding: keys and values are its bytes. A quoted word may also have escaped bytes. */
 export function argumentBytes(text: string): Uint8Array {
-  return encoder.encode(text);
+  return unquotedBytes(text);
 }
-
-const encoder = new TextEncoder();
 
 /** Source: etcdctl reads both as a range from the key on. */
 export function checkRangeFlags(prefix: boolean, fromKey: boolean, rangeEnd: string | undefined): void {

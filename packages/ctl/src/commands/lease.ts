@@ -9,8 +9,6 @@ import { messageOf } from "../error-text.js";
 import { encoded, headerCodec, type Printer } from "../printer.js";
 import { groups } from "./groups.js";
 
-const space = Uint8Array.of(0x20);
-
 export const leaseCommand: Command = {
   name: "lease",
   short: "Lease related commands. Use `etcdctl lease --help` to see subcommands",
@@ -112,9 +110,14 @@ export const leaseCommand: Command = {
         printer.print({
           simple: () => {
             if (grantedTtl === 0 && ttl === -1) return `lease ${shown(id)} already expired\n`;
-            const names = Buffer.concat(response.keys.flatMap((key) => [space, key])).toString("utf8", 1);
-            const attached = keys ? `, attached keys([${names}])` : "";
-            return `lease ${shown(id)} granted with TTL(${grantedTtl}s), remaining(${ttl}s)${attached}\n`;
+            out.text(`lease ${shown(id)} granted with TTL(${grantedTtl}s), remaining(${ttl}s)`);
+            if (!keys) return "\n";
+            out.text(", attached keys([");
+            response.keys.forEach((key, at) => {
+              if (at > 0) out.text(" ");
+              out.bytes(key);
+            });
+            return "])\n";
           },
           fields: () => {
             out.text(`${printer.header(header)}"ID" : ${printer.leaseId(id)}\n`);

@@ -15,6 +15,7 @@ import {
   usageText,
 } from "@etcd-ts/cli";
 import { type Compare, type CompareOperator, compare, type Op, op, type WithHeader } from "@etcd-ts/client";
+import { argumentBytes } from "../arguments.js";
 import type { Command } from "../context.js";
 import type { Printer } from "../printer.js";
 import { quotedWord, splitWords } from "../words.js";
@@ -83,11 +84,11 @@ function readCompare(line: string): Compare {
   }
   if (!operators.has(operator)) throw invalid(`malformed comparison: ${line} (unknown operator ${operator})`);
   const [name = "", text = ""] = [...splitWords(key), ...splitWords(value)];
-  return comparison(line, target, { key: name, operator: operator as CompareOperator, value: text });
+  return comparison(line, target, { key: argumentBytes(name), operator: operator as CompareOperator, value: text });
 }
 
 interface Comparison {
-  readonly key: string;
+  readonly key: Uint8Array;
   readonly operator: CompareOperator;
   readonly value: string;
 }
@@ -105,7 +106,7 @@ function comparison(line: string, target: string, { key, operator, value }: Comp
       return compare.modRevision(key, operator, number(line, value));
     case "val":
     case "value":
-      return compare.value(key, operator, value);
+      return compare.value(key, operator, argumentBytes(value));
     case "lease":
       return compare.lease(key, operator, integer(line, value, 16));
     default:
