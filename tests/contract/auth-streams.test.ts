@@ -29,7 +29,17 @@ const causes = [
   {
     cause: "gets another password",
     happen: (user: string) => root.auth.userChangePassword(user, "other"),
-    ours: "told; invalidAuthToken; refused, gives way",
+    ours: "ended etcdserver: the user's password has changed; invalidAuthToken; refused, gives way",
+    go: "told; invalidAuthToken; refused, keeps others waiting",
+  },
+  {
+    cause: "is replaced by another of the same name",
+    happen: async (user: string) => {
+      await root.auth.userDelete(user);
+      await root.auth.userAdd(user, "other");
+      await root.auth.userGrantRole(user, user);
+    },
+    ours: "ended etcdserver: the user's password has changed; invalidAuthToken; refused, gives way",
     go: "told; invalidAuthToken; refused, keeps others waiting",
   },
 ];

@@ -73,7 +73,10 @@ test.each(["TLS_AES_128_GCM_SHA256", "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"])(
   },
 );
 
-test("a smaller key fails the start with that reason", async () => {
-  writeFiles({ authority: 1024, leaf: 512 });
-  await expect(start(1, [])).rejects.toThrow("key too small");
+test.each([
+  { authority: 1024, leaf: 512, named: "cert has 512 bits" },
+  { authority: 768, leaf: 2048, named: "ca has 768 bits" },
+])("a smaller key fails the start, and is named: $named", async ({ named, ...bits }) => {
+  writeFiles(bits);
+  await expect(start(1, [])).rejects.toThrow(`key too small: the RSA key in ${directory}/${named}`);
 });

@@ -66,7 +66,7 @@ export { nodeChunkPool } from "./sockets/socket-driver.js";
 export { TlsAcceptor, type TlsGuard, type TlsSource } from "./sockets/tls-acceptor.js";
 export type { TlsAlert } from "./sockets/tls-alert.js";
 export { type Certificate, parseCertificate, parseCertificates } from "./sockets/x509/certificate.js";
-export { chainError } from "./sockets/x509/chain.js";
+export { chainError, rsaBitsMin } from "./sockets/x509/chain.js";
 export { derElements, derValue } from "./sockets/x509/der.js";
 export { commonNameOf, hostnameError } from "./sockets/x509/names.js";
 export { revokedSerial } from "./sockets/x509/revocation.js";

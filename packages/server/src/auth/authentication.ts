@@ -185,7 +185,7 @@ export function tokenOf(call: Pick<Credentials, "header">): string | undefined {
   return token?.startsWith(bearer) ? token.slice(bearer.length) : token;
 }
 
-function isSameHash(one: PasswordHash, other: PasswordHash): boolean {
+export function isSameHash(one: PasswordHash, other: PasswordHash): boolean {
   return one instanceof Uint8Array && other instanceof Uint8Array && equalBytes(one, other);
 }
 

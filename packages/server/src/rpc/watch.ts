@@ -4,8 +4,9 @@
  */
 
 import { latin1FromBytes, limits, watch } from "@etcd-ts/api";
-import type { ServerCall, StreamReceiver } from "@etcd-ts/grpc";
+import { type ServerCall, StatusCode, type StreamReceiver } from "@etcd-ts/grpc";
 import { type AuthTable, type Mvcc, type WatchHub, WatchSession } from "@etcd-ts/store";
+import { isSameHash, tokenOf } from "../auth/authentication.js";
 import type { Clock, Random } from "../env.js";
 import type { FlushQueue } from "../member/flush-queue.js";
 import type { MemberHeaders } from "../member/member-headers.js";
@@ -42,6 +43,9 @@ const gatewayResponseLimits = { eventsMax: 100, bytesMax: 30 * 1024 };
 
 const cancellationsPerSlice = 500;
 
+/** With this code a client signs in again and resumes its watches, if it knows the new password. */
+const passwordChanged = { code: StatusCode.unavailable, message: "etcdserver: the user's password has changed" };
+
 /** What the watch service needs of the member. */
 export interface WatchedMember {
   readonly clock: Clock;
@@ -54,7 +58,7 @@ export interface WatchedMember {
   readonly metrics: Pick<MemberMetrics, "streamFailures">;
   readonly requests: Pick<Requests, "refusal">;
   readonly quarantine: Pick<Quarantine, "isActive" | "onChange">;
-  readonly auth: Pick<AuthTable, "permissions" | "revision" | "refuseRange">;
+  readonly auth: Pick<AuthTable, "passwordHash" | "permissions" | "revision" | "refuseRange">;
 }
 
 export function watchServices(member: WatchedMember, options: WatchServiceOptions): Handlers {
@@ -194,17 +198,27 @@ function openSession(
   });
 }
 
-/** Returns a check that ends the watches whose user has lost the permission or was deleted; etcd would go on. */
-function permissionCheck(member: WatchedMember, context: Context, session: WatchSession): () => void {
-  let permissions = member.auth.permissions;
+/**
+ * Returns a check that ends the watches whose user has lost the permission or was deleted, and the stream whose token was
+ * given for an earlier password; etcd would go on. A token that has merely expired ends nothing.
+ */
+function permissionCheck({ auth }: WatchedMember, context: Context, session: WatchSession): () => void {
+  let permissions = auth.permissions;
   let username = context.caller?.username ?? "";
+  const passwordNow = (): ReturnType<typeof auth.passwordHash> =>
+    username === "" || tokenOf(context.call) === undefined ? undefined : auth.passwordHash(username);
+  let password = passwordNow();
   return () => {
-    if (permissions === member.auth.permissions) return;
-    permissions = member.auth.permissions;
+    if (permissions === auth.permissions) return;
+    permissions = auth.permissions;
     username = context.caller?.username ?? username;
-    const caller = { username, authRevision: username === "" ? 0 : member.auth.revision };
+    const caller = { username, authRevision: username === "" ? 0 : auth.revision };
     try {
-      session.reconsider((key, rangeEnd) => member.auth.refuseRange(caller, key, rangeEnd));
+      const current = passwordNow();
+      password ??= current;
+      if (current !== undefined && current !== password && !isSameHash(current, password))
+        return context.call.end(passwordChanged);
+      session.reconsider((key, rangeEnd) => auth.refuseRange(caller, key, rangeEnd));
     } catch (error) {
       // The check reads users and roles, which may be damaged.
       context.failed(error);

@@ -27,7 +27,8 @@ const roleIds = { server: "2b06010505070301", client: "2b06010505070302" } as co
 const anyRoleId = "551d2500";
 /** Bounds the work that a peer can cause with a crafted chain. */
 const signatureChecksMax = 100;
-const rsa = { bitsMin: 1024, bitsMax: 8192, exponentMax: 2n ** 31n - 1n } as const;
+export const rsaBitsMin = 1024;
+const rsa = { bitsMin: rsaBitsMin, bitsMax: 8192, exponentMax: 2n ** 31n - 1n } as const;
 const curves: ReadonlySet<string> = new Set(["secp224r1", "prime256v1", "secp384r1", "secp521r1"]);
 
 /** Why there is no valid chain from `leaf` to an anchor; undefined when there is one. */

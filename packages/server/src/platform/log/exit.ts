@@ -4,6 +4,11 @@ export const flushMsMax = 2000;
 /** A thread that has not closed its output after this time is blocked in the kernel. */
 const closeMsMax = 2000;
 
+/** A machine that is short of CPU time can take seconds to start a thread. */
+export const startMsMax = 10_000;
+/** A longer gap between two polls is a pause of the whole process, in which the log's thread could not work either. */
+const pollMsMax = 50;
+
 export interface UnflushedWriter {
   /** Writes what it can without blocking, and returns whether nothing waits any more. */
   flush(): boolean;
@@ -11,6 +16,7 @@ export interface UnflushedWriter {
 
 export interface LogThread {
   close(): void;
+  isStarting(): boolean;
   /** Whether it may be in a system call. */
   isWorking(): boolean;
 }
@@ -48,8 +54,9 @@ export function endBySignal(signal: "SIGTERM" | "SIGINT"): void {
   process.kill(process.pid, signal);
 }
 
-/** Blocks until all lines of this process are written or lost, for two seconds at most. */
+/** Blocks until all lines of this process are written or lost, for two seconds at most once their threads run. */
 export function flushLogs(): void {
+  if (writers.size > 0) waitUntil(() => ![...threads].some((thread) => thread.isStarting()), startMsMax);
   waitUntil(() => {
     let isFlushed = true;
     // Every writer gets its turn, so that one that is stalled keeps no line from the others.
@@ -60,10 +67,13 @@ export function flushLogs(): void {
 
 /** Blocks this thread. The time comes from `uptime`, which the fake timers of an embedding program's tests leave alone. */
 export function waitUntil(condition: () => boolean, waitMsMax: number): boolean {
-  const deadline = process.uptime() + waitMsMax / 1000;
-  while (!condition()) {
-    if (process.uptime() >= deadline) return false;
+  let polledAt = process.uptime();
+  for (let waitedMs = 0; !condition(); ) {
+    if (waitedMs >= waitMsMax) return false;
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
+    const now = process.uptime();
+    waitedMs += Math.min(1000 * (now - polledAt), pollMsMax);
+    polledAt = now;
   }
   return true;
 }

@@ -4,11 +4,10 @@ import { MessageChannel, type MessagePort, receiveMessageOnPort } from "node:wor
 import { workerFile } from "../bundled-file.js";
 import { hasRoomForThread } from "../lmdb/lmdb-map-size.js";
 import { startWorker } from "../start-worker.js";
-import { type LogThread, logThreads, waitUntil } from "./exit.js";
+import { type LogThread, logThreads, startMsMax, waitUntil } from "./exit.js";
 import type { Batch, Output } from "./output.js";
 import { openTarget, type Refusal, type Target, type ThreadData, type ThreadReport } from "./target.js";
 
-const startMsMax = 10_000;
 const openMsMax = 2000;
 
 export class ThreadOutput implements Output, LogThread {
@@ -33,7 +32,7 @@ export class ThreadOutput implements Output, LogThread {
 
   /** Throws when the path is wrong. A mount that does not respond in time is given the benefit of the doubt. */
   waitUntilOpen(): void {
-    waitUntil(() => this.#polledState() !== "starting", startMsMax);
+    waitUntil(() => !this.isStarting(), startMsMax);
     waitUntil(() => this.#polledState() !== "opening", openMsMax);
     if (this.#refusal === undefined) return;
     this.close();
@@ -61,6 +60,10 @@ export class ThreadOutput implements Output, LogThread {
     this.#isClosing = true;
     this.#local?.close();
     this.#port?.postMessage("close");
+  }
+
+  isStarting(): boolean {
+    return this.#polledState() === "starting";
   }
 
   isWorking(): boolean {

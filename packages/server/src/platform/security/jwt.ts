@@ -46,7 +46,10 @@ function checkKind(key: KeyObject, method: string, kind: string): void {
   const { namedCurve, modulusLength = rsaBitsMin } = key.asymmetricKeyDetails ?? {};
   const found = namedCurve ?? key.asymmetricKeyType;
   if (found !== kind) throw new Error(`${method} needs a key of the kind ${kind}, not ${found}`);
-  if (modulusLength < rsaBitsMin) throw new Error(`${method} needs a key of ${rsaBitsMin} bits at least`);
+  if (modulusLength < rsaBitsMin)
+    throw new Error(
+      `${method} needs a key of ${rsaBitsMin} bits at least, and that of --auth-token has ${modulusLength}`,
+    );
 }
 
 /** The library is loaded by who uses it only. */

@@ -28,6 +28,7 @@ import { openSslCiphers } from "../../tls/cipher-suites.js";
 import type { ClientCertificates } from "../../tls/client-certificates.js";
 import { handshakeFault } from "../../tls/handshake-faults.js";
 import type { PeerTls } from "../network/peer-http.js";
+import { checkAuthorityKeySizes, checkOwnKeySize } from "./key-size-check.js";
 import { trackCertificate } from "./presented-certificate.js";
 import { RevocationFile } from "./revocation-file.js";
 import { WatchedFiles } from "./watched-files.js";
@@ -60,6 +61,8 @@ function fromFiles<Options>(
       if (made !== undefined && contents === seen) return made.options;
       seen = contents;
       const [cert, key, ca] = contents;
+      if (cert !== undefined) checkOwnKeySize(certFile, cert);
+      if (ca !== undefined) checkAuthorityKeySizes(trustedCaFile, ca);
       const options: SecureContextOptions = {
         cert,
         key,
