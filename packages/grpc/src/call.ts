@@ -107,7 +107,7 @@ export interface ServerCall {
    */
   canSend?(sizeBytes: number): boolean;
   /** As `send`, for a large message in pieces: see `respondPieces`. */
-  sendPieces(pieces: readonly Uint8Array[]): boolean;
+  sendPieces(pieces: readonly Uint8Array[], owner?: BufferOwner): boolean;
   /** One message, status OK, end: headers, data and trailers leave together. */
   respond(sizeBytes: number, write: MessageWriter): void;
   /**

@@ -8,6 +8,7 @@ export type { Access, AuthPort, Sender } from "./apply/ports.js";
 export { costOfKeyValue, costOfLeaseGrant, costOfTxn, Quota } from "./apply/quota.js";
 export { type ApplyOptions, StateMachine } from "./apply/state-machine.js";
 export { type AssignedTokens, AuthTable } from "./auth/auth-table.js";
+export { noLeaseKeys } from "./auth/authorize.js";
 export { type Backend, type BucketName, bucketNames, type RecordVisitor, type RowVisitor } from "./backend.js";
 export { Budget, compareKeys, runToEnd, sortTask, type Task } from "./budget.js";
 export { Fetches, type RowReader } from "./fetches.js";
@@ -56,9 +57,10 @@ export { RestoringIndex } from "./mvcc/restore.js";
 export { decodeRevisionKey, encodeRevisionKey } from "./mvcc/revision-key.js";
 export type { SlicedRead } from "./mvcc/sliced-read.js";
 export type { LeaseAttachments } from "./mvcc/write-txn.js";
-export { type Pieces, Splices, sizePieces, writePieces } from "./records/pieces.js";
+export { type Pieces, Splices, sizePieces } from "./records/pieces.js";
 export { decodeRecord, encodeTombstone, type StoredRecord } from "./records/record.js";
 export { RecordHead } from "./records/record-head.js";
+export { encodeAttachedKeys } from "./responses/attached-keys.js";
 export {
   encodeDeleteRangeResponse,
   encodeHeaderResponse,
@@ -66,6 +68,7 @@ export {
   encodeRangeResponse,
   encodeTxnResponse,
   type HeaderParts,
+  placePieces,
   sizeDeleteRangeResponse,
   sizeHeaderResponse,
   sizeInPieces,

@@ -1,6 +1,5 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Budget, runToEnd } from "./budget.js";
 import { ShardedMap, shardOfId, shardOfKey } from "./sharded-map.js";
 
 describe("a sharded map", () => {
@@ -20,8 +19,6 @@ describe("a sharded map", () => {
           expect(sharded.has(key)).toBe(map.has(key));
           expect(sharded.size).toBe(map.size);
         }
-        expect(runToEnd(sharded.keyListTask(new Budget(0)))).toEqual(sharded.keyList());
-        expect([...sharded.keyList()].sort()).toEqual([...map.keys()].sort());
         expect([...sharded.values()].sort()).toEqual([...map.values()].sort());
       }),
     );

@@ -5,10 +5,6 @@
  * Entries are in no order that means anything.
  */
 
-import type { Budget, Task } from "./budget.js";
-
-/** Keys copied for a unit of work. */
-const copiesPerUnit = 4;
 const shardCount = 256;
 const shardMask = shardCount - 1;
 /** Characters of a key that its shard depends on, at most. */
@@ -50,24 +46,6 @@ export class ShardedMap<Key, Value> {
     if (!this.#shard(key).delete(key)) return false;
     this.#size--;
     return true;
-  }
-
-  /** A copy of all keys. */
-  keyList(): Key[] {
-    const list: Key[] = [];
-    for (const shard of this.#shards) for (const key of shard.keys()) list.push(key);
-    return list;
-  }
-
-  /** The same in slices. A key that is added or removed between two slices may or may not be included. */
-  *keyListTask(budget: Budget): Task<Key[]> {
-    const list: Key[] = [];
-    for (const shard of this.#shards) {
-      for (const key of shard.keys()) list.push(key);
-      budget.left -= Math.ceil(shard.size / copiesPerUnit);
-      if (budget.spent) yield;
-    }
-    return list;
   }
 
   /** A copy of all values; quicker than `values`. */

@@ -184,11 +184,11 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     return this.#send(sizeBytes, write);
   }
 
-  sendPieces(pieces: readonly Uint8Array[]): boolean {
+  sendPieces(pieces: readonly Uint8Array[], owner?: BufferOwner): boolean {
     if (this.ended) return false;
     const sizeBytes = sizeOfPieces(pieces);
     this.#observer?.sent(sizeBytes, this.#known);
-    return this.#givePieces(sizeBytes, pieces);
+    return this.#givePieces(sizeBytes, pieces, owner);
   }
 
   #givePieces(sizeBytes: number, pieces: readonly Uint8Array[], owner?: BufferOwner): boolean {

@@ -432,7 +432,8 @@ export function describeCalls(name: string, transport: CallTransport): void {
         const recording = record(client, "/t.T/Stream");
         const call = await opened();
         sendBytes(call, bytes("before"));
-        expect(call.sendPieces([bytes("pie"), bytes(""), bytes("ces")])).toBe(true);
+        const owner = { give: (piece: Uint8Array) => void piece.fill(0) };
+        expect(call.sendPieces([bytes("pie"), bytes(""), bytes("ces")], owner)).toBe(true);
         expect(call.sendPieces([new Uint8Array(1 << 20).fill(65), new Uint8Array(1 << 20).fill(65)])).toBe(false);
         sendBytes(call, bytes("behind"));
         call.end(ok);

@@ -5,7 +5,7 @@
  *  Source: etcd server/etcdserver/v3_server.go LeaseRenew, LeaseTimeToLive.
  */
 
-import { compareKeys, type Lessor, sortTask, type TimeToLiveResult } from "@etcd-ts/store";
+import type { Lessor, TimeToLiveResult } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import type { Refusal } from "../refusal.js";
@@ -122,10 +122,8 @@ export class Leases {
     // Clients take a negative TTL for the end of the lease, which may still be renewed after a stall.
     const ttl = found.ttl < 0 && !lessor.isExpired(id, expiryClock.now()) ? 0 : found.ttl;
     if (!keys) return done({ ttl, grantedTtl, keys: [] });
-    const sort = unitSlices(function* (budget) {
-      return yield* sortTask(yield* lessor.keysTask(id, budget), compareKeys, budget);
-    });
-    runSlices(scheduler.queues.bulk, sort, (sorted) => done({ ttl, grantedTtl, keys: sorted }));
+    const copy = unitSlices((budget) => lessor.keysTask(id, budget));
+    runSlices(scheduler.queues.bulk, copy, (attached) => done({ ttl, grantedTtl, keys: attached }));
   }
 
   /**

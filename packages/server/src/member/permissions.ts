@@ -72,8 +72,8 @@ export class Permissions {
     const { revision } = auth;
     if ("keys" in asked) return { refusal: yield* auth.refuseKeysTask(caller, access, asked.keys, budget) };
     for (const id of "lease" in asked ? [asked.lease] : yield* asked.leases(budget)) {
-      const keys = yield* lessor.keysTask(id, budget);
-      const refusal = yield* auth.refuseKeysTask(caller, access, keys, budget);
+      if (--budget.left <= 0) yield;
+      const refusal = auth.refuseLease(caller, access, id, lessor);
       if (refusal !== undefined || requester.ended) return { refusal };
     }
     return { refusal: auth.revision === revision ? undefined : "authOldRevision" };

@@ -21,7 +21,7 @@ export interface RequestPorts extends WritePorts {
   /** See `MemoryPlan.queueBytes`. */
   readonly queueBytesMax: number;
   readonly readMemory?: ReadMemory | undefined;
-  readonly lessor: Pick<Lessor, "keysTask">;
+  readonly lessor: Pick<Lessor, "firstKey">;
   readonly quarantine: { readonly refusesReads: boolean };
 }
 

@@ -10,7 +10,7 @@ import {
   type Reason,
 } from "@etcd-ts/api";
 import { PutRequestSpans, scanPutRequest, type TxnRequest } from "@etcd-ts/api/etcdserverpb";
-import { type ServerCall, tooLargeToSend } from "@etcd-ts/grpc";
+import { type BufferOwner, type ServerCall, tooLargeToSend } from "@etcd-ts/grpc";
 import {
   answerBytesMax,
   type Budget,
@@ -27,6 +27,7 @@ import {
   encodeTxnResponse,
   isReadOnlyTxn,
   isSerializableTxn,
+  noLeaseKeys,
   sizeDeleteRangeResponse,
   sizeHeaderResponse,
   sizePutResponse,
@@ -46,7 +47,7 @@ import type { KvMember } from "./kv-member.js";
 import { type Handlers, unary } from "./method.js";
 import { range } from "./range.js";
 import { rangeStream } from "./range-stream.js";
-import { respondResult } from "./respond-result.js";
+import { type Encode, respondResult } from "./respond-result.js";
 import { malformed } from "./status.js";
 import { workOfKeys, workOfTxn } from "./write-cost.js";
 
@@ -77,9 +78,9 @@ export function kvServices(member: KvMember, options: KvServiceOptions): Handler
       member.requests.write(context, write, (outcome) => {
         options.onApplied?.(context.call, outcome);
         const header = member.headers.parts;
-        respondResult(context.call, outcome, sizeDeleteRangeResponse(header, outcome), (target, offset, splices) => {
+        const encode: Encode = (target, offset, splices) =>
           encodeDeleteRangeResponse(header, outcome, target, offset, splices);
-        });
+        respondResult(context.call, outcome, sizeDeleteRangeResponse(header, outcome), encode, poolOf(member, context));
       });
     }),
     [kv.txn.path, { kind: "request", handle: (context, bytes) => txn(member, context, bytes, options) }],
@@ -189,14 +190,11 @@ function readOnlyTxn(member: KvMember, context: Context, request: TxnRequest, ke
     describe: () => shownText(shownSummary(kv.txn.request.typeName, request)),
     isSerializable: isSerializableTxn(request),
     keptBytes,
-    refusal: (auth, caller) => auth.refuse(caller, { kind: "requestTxn", value: request }, noLeases),
+    refusal: (auth, caller) => auth.refuse(caller, { kind: "requestTxn", value: request }, noLeaseKeys),
     start: () => startReadTxn(member.mvcc, request),
   };
   member.requests.readLong(context, read, (result) => respondTxn(member, context, result));
 }
-
-/** A read-only transaction attaches no key to a lease. */
-const noLeases = { keysOf: (): readonly string[] => [] };
 
 function respondTxn(member: KvMember, context: Context, result: TxnResult): void {
   const { call } = context;
@@ -209,9 +207,13 @@ function respondTxn(member: KvMember, context: Context, result: TxnResult): void
     const refusal: LimitStatus = { ...tooLargeToSend(sizeBytes, answerBytesMax), limit: "response-size" };
     return context.refuse(refusal);
   }
-  respondResult(call, result, sizeBytes, (target, offset, splices) => {
-    encodeTxnResponse(header, result, target, offset, splices);
-  });
+  const encode: Encode = (target, offset, splices) => encodeTxnResponse(header, result, target, offset, splices);
+  respondResult(call, result, sizeBytes, encode, poolOf(member, context));
+}
+
+/** All waiting attempts of a write with an id get the same result, so none of them may give its pieces back. */
+function poolOf(member: KvMember, { attempt }: Context): BufferOwner | undefined {
+  return attempt === undefined ? member.mvcc.pieces : undefined;
 }
 
 /** A physical compaction is answered when its work is done and committed. */

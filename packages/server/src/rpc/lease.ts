@@ -1,8 +1,8 @@
 /** etcdserverpb.Lease. Source: etcd server/etcdserver/api/v3rpc/lease.go. */
 
-import { bytesFromLatin1, InternalField, lease, messageBytes } from "@etcd-ts/api";
+import { InternalField, lease, messageBytes } from "@etcd-ts/api";
 import type { StreamReceiver } from "@etcd-ts/grpc";
-import { type Budget, costOfLeaseGrant, type Task } from "@etcd-ts/store";
+import { type Budget, costOfLeaseGrant, encodeAttachedKeys, type Task } from "@etcd-ts/store";
 import type { RenewOutcome } from "../member/leases.js";
 import type { Member } from "../member/member.js";
 import { deadlineExceeded } from "../refusal.js";
@@ -66,10 +66,10 @@ export function leaseServices(member: LeaseMember): Handlers {
         const { ttl, grantedTtl, keys } = result;
         // A user who may not read a key must not learn its name.
         member.requests.whenKeysAllowed(context, "read", { keys }, () => {
-          respondList(member.scheduler.queues.bulk, context.call, lease.leaseTimeToLive.response, {
-            head: { header, id: request.id, ttl, grantedTtl },
+          respondList(member.scheduler.queues.bulk, context.call, {
+            head: messageBytes(lease.leaseTimeToLive.response, { header, id: request.id, ttl, grantedTtl }),
             items: keys,
-            partOf: (part) => ({ keys: part.map(bytesFromLatin1) }),
+            partOf: encodeAttachedKeys,
           });
         });
       });
@@ -82,12 +82,13 @@ export function leaseServices(member: LeaseMember): Handlers {
 }
 
 function listLeases(member: LeaseMember, context: Context): void {
+  const { response } = lease.leaseLeases;
   const leases = (budget: Budget): Task<bigint[]> => member.lessor.listTask(budget);
   member.requests.whenKeysAllowed(context, "read", { leases }, () => {
-    respondList(member.scheduler.queues.bulk, context.call, lease.leaseLeases.response, {
-      head: { header: member.headerFields(member.mvcc.currentRevision()) },
+    respondList(member.scheduler.queues.bulk, context.call, {
+      head: messageBytes(response, { header: member.headerFields(member.mvcc.currentRevision()) }),
       items: leases,
-      partOf: (ids) => ({ leases: ids.map((id) => ({ id })) }),
+      partOf: (ids) => messageBytes(response, { leases: ids.map((id) => ({ id })) }),
     });
   });
 }

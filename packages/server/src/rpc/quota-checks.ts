@@ -3,7 +3,7 @@
 import { election, kv, latin1FromBytes, lease, lock, messageBytes, quotaKeyPrefix } from "@etcd-ts/api";
 import type { RequestOp, TxnRequest } from "@etcd-ts/api/etcdserverpb";
 import type { ServerCall } from "@etcd-ts/grpc";
-import { Budget, runToEnd, smallTxnBytesMax, type Task } from "@etcd-ts/store";
+import { Budget, noLeaseKeys, runToEnd, smallTxnBytesMax, type Task } from "@etcd-ts/store";
 import type { Member } from "../member/member.js";
 import type { CallListener, CallRecord } from "../observability/telemetry/call-listeners.js";
 import type { Quotas } from "../quotas/quotas.js";
@@ -56,7 +56,7 @@ export class QuotaChecks implements CallListener {
     const denied =
       caller === undefined
         ? requests.refusalTo(context, "user")
-        : yield* auth.refuseTxnTask(caller, value, undefined, budget);
+        : yield* auth.refuseTxnTask(caller, value, noLeaseKeys, budget);
     return denied ?? (yield* this.#quotas.admitWrite(context, { request: { kind: "requestTxn", value } }, budget));
   }
 
@@ -97,9 +97,8 @@ export class QuotaChecks implements CallListener {
     // A rule can be changed even if a quota on a short prefix covers its key.
     if (request.kind === "requestPut" && latin1FromBytes(request.value.key).startsWith(quotaKeyPrefix)) return;
     // A caller without permission learns nothing of the prefix and reserves nothing.
-    const noLeases = { keysOf: (): readonly string[] => [] };
     const denied = this.#member.requests.refusal(context, {
-      refusal: (auth, caller) => auth.refuse(caller, request, noLeases),
+      refusal: (auth, caller) => auth.refuse(caller, request, noLeaseKeys),
     });
     const refusal =
       denied ?? runToEnd(this.#quotas.admitWrite(context, { request }, new Budget(Number.POSITIVE_INFINITY)));

@@ -11,17 +11,17 @@ import { StatusCode } from "@etcd-ts/grpc";
 import {
   checkRange,
   encodeRangeResponse,
-  type Pieces,
+  placePieces,
   type RangeResult,
   sizePieces,
   sizeRangeResponse,
-  writePieces,
 } from "@etcd-ts/store";
 import type { LongRead } from "../member/requests.js";
 import { shownMessage, shownText } from "../observability/telemetry/shown-request.js";
 import type { Context } from "./context.js";
 import type { KvMember } from "./kv-member.js";
 import { decodeRequest, type Handler } from "./method.js";
+import { type Encode, sendResult } from "./respond-result.js";
 
 const firstChunkLimit = 10;
 /** The tag of the field RangeStreamResponse.range_response. */
@@ -98,7 +98,7 @@ class RangeStream {
     this.#sent += result.kvCount;
     this.#wanted -= result.kvCount;
     const isLast = !result.more || this.#wanted <= 0 || this.#request.countOnly || result.lastKey === undefined;
-    const goesOn = isLast ? this.#sendLast(result) : this.#sendChunk(result.kvs, size);
+    const goesOn = isLast ? this.#sendLast(result) : this.#sendChunk(result, size);
     if (isLast) return this.#context.call.end({ code: StatusCode.ok, message: "" });
     this.#advance(result, size);
     if (goesOn) this.#member.clock.defer(() => this.start());
@@ -106,21 +106,24 @@ class RangeStream {
   }
 
   /** A RangeResponse of rows only. */
-  #sendChunk(kvs: Pieces, size: number): boolean {
-    return this.#context.call.send(1 + sizeLengthPrefixed(size), (target, offset) => {
-      target[offset] = rangeResponseTag;
-      writePieces(kvs, target, writeVarint32(target, offset + 1, size));
-    });
+  #sendChunk(result: RangeResult, size: number): boolean {
+    return this.#sendResponse(result, size, (...to) => placePieces(result.kvs, ...to));
   }
 
   #sendLast(result: RangeResult): boolean {
     const header = this.#member.headers.parts;
     const last = { ...result, revision: this.#headerRevision, count: this.#count(result) };
     const size = sizeRangeResponse(header, last);
-    return this.#context.call.send(1 + sizeLengthPrefixed(size), (target, offset) => {
+    return this.#sendResponse(last, size, (...to) => encodeRangeResponse(header, last, ...to));
+  }
+
+  /** `encode` writes a RangeResponse of `size` bytes. */
+  #sendResponse(result: RangeResult, size: number, encode: Encode): boolean {
+    const wrapped: Encode = (target, offset, splices) => {
       target[offset] = rangeResponseTag;
-      encodeRangeResponse(header, last, target, writeVarint32(target, offset + 1, size));
-    });
+      encode(target, writeVarint32(target, offset + 1, size), splices);
+    };
+    return sendResult(this.#context.call, result, 1 + sizeLengthPrefixed(size), wrapped, this.#member.mvcc.pieces);
   }
 
   /** Keys in the whole range: those sent, and those that the last chunk saw behind it. */

@@ -1,5 +1,6 @@
-import { concatBytes, lease, messageBytes } from "@etcd-ts/api";
+import { concatBytes, latin1FromBytes, lease, messageBytes } from "@etcd-ts/api";
 import type { ServerCall } from "@etcd-ts/grpc";
+import { encodeAttachedKeys } from "@etcd-ts/store";
 import { expect, test } from "vitest";
 import type { Clock } from "../env.js";
 import { respondList } from "./respond-list.js";
@@ -9,7 +10,10 @@ const head = { header: { revision: 7 }, id: 5n, ttl: 9, grantedTtl: 10 };
 
 /** A call that keeps its answer, and a clock whose deferred work the test does. */
 function answer(count: number) {
-  const keys = Array.from({ length: count }, (_, i) => new Uint8Array([107, i & 0xff, i >> 8]));
+  const keys = Array.from(
+    { length: count },
+    (_, i) => new Uint8Array([107, i & 0xff, i >> 8, ...Array(i % 1000 === 1 ? 200 : 0)]),
+  );
   const deferred: (() => void)[] = [];
   const answers: Uint8Array[] = [];
   let cancel = (): void => {};
@@ -20,7 +24,11 @@ function answer(count: number) {
       cancel = callback;
     },
   } as unknown as ServerCall;
-  respondList(clock, call, codec, { head, items: keys, partOf: (part) => ({ keys: part }) });
+  respondList(clock, call, {
+    head: messageBytes(codec, head),
+    items: keys.map((key) => latin1FromBytes(key)),
+    partOf: encodeAttachedKeys,
+  });
   const finish = (): number => {
     let turns = 0;
     for (; deferred.length > 0; turns++) for (const callback of deferred.splice(0)) callback();

@@ -121,7 +121,7 @@ test("a streamed range reads its next chunk only when the last one has left, and
     reads.push(read.describe());
     done({ revision: 5, kvs: [], kvCount: 10, more: true, lastKey: "tenth" });
   };
-  const [, { handle }] = rangeStream({ requests: { readLong } }, { maxRequestBytes: 1000 });
+  const [, { handle }] = rangeStream({ mvcc: {}, requests: { readLong } }, { maxRequestBytes: 1000 });
   handle(contextOf(call), messageBytes(kv.range.request, { key: Buffer.from("first"), serializable: true }));
   expect(reads).toEqual([expect.stringContaining("first")]);
   call.drain();

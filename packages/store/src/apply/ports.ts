@@ -24,9 +24,9 @@ export interface LeaseTable extends LeaseAttachments {
   /** Loads all leases from `backend` in slices, without keys. */
   restoreTask(backend: Backend, budget: Budget): Task<void>;
   exists(id: bigint): boolean;
-  /** The keys attached to a lease in no order; none for an unknown lease. */
-  keysOf(id: bigint): readonly string[];
-  /** The same, copied in slices. */
+  /** The first key of a lease that is at or above `from`. An unknown lease has none. */
+  firstKey(id: bigint, from: string): string | undefined;
+  /** The keys attached to a lease in byte order, copied in slices. */
   keysTask(id: bigint, budget: Budget): Task<readonly string[]>;
   /** `ttl` is the requested TTL in seconds. The result carries the granted one. */
   grant(id: bigint, ttl: number, nowMs: number): LeaseGrant;
@@ -79,7 +79,7 @@ export type Operation = NonNullable<RequestOp["request"]>;
 export type PutAsked = Pick<PutRequest, "prevKv" | "lease">;
 export type Access = "read" | "write";
 /** Looks up the keys that are already attached to a put's lease. */
-export type LeaseKeys = Pick<LeaseTable, "keysOf">;
+export type LeaseKeys = Pick<LeaseTable, "firstKey">;
 
 export type AuthResult =
   | { readonly kind: "done"; readonly response: Uint8Array }
@@ -98,17 +98,14 @@ export interface AuthPort extends Restorable {
   /** Checks the permissions that an operation needs. Local reads and applied entries use the same rule. */
   refuse(sender: Sender, operation: Operation, leases: LeaseKeys): Reason | undefined;
   /** The same for a large transaction, in slices. */
-  refuseTxnTask(
-    sender: Sender,
-    txn: TxnRequest,
-    leases: Pick<LeaseTable, "keysTask"> | undefined,
-    budget: Budget,
-  ): Task<Reason | undefined>;
+  refuseTxnTask(sender: Sender, txn: TxnRequest, leases: LeaseKeys, budget: Budget): Task<Reason | undefined>;
   /** The same for a put, the most frequent operation. `key` is a latin1 string. */
   refusePut(sender: Sender, key: string, put: PutAsked, leases: LeaseKeys): Reason | undefined;
   /** Why `sender` may not read; `key` and `rangeEnd` of the request as latin1 strings. */
   refuseRange(sender: Sender, key: string, rangeEnd: string): Reason | undefined;
-  /** Whether the sender may read, or write, all of a lease's keys. */
+  /** Whether the sender may read, or write, all of a lease's keys. The cost does not grow with their number. */
+  refuseLease(sender: Sender, access: Access, id: bigint, leases: LeaseKeys): Reason | undefined;
+  /** The same for a list of keys, which may have come from another member. */
   refuseKeysTask(sender: Sender, access: Access, keys: readonly string[], budget: Budget): Task<Reason | undefined>;
   apply(entry: AuthEntry): AuthResult;
 }

@@ -40,7 +40,7 @@ import {
   decodeDowngradeInfoSetRequest,
 } from "@etcd-ts/api/membershippb";
 import type { Backend } from "../backend.js";
-import { Budget, compareKeys, sortTask, type Task } from "../budget.js";
+import { Budget, type Task } from "../budget.js";
 import type { Fetches } from "../fetches.js";
 import type { Mvcc } from "../mvcc/mvcc.js";
 import { intervalOf } from "../mvcc/range.js";
@@ -441,12 +441,11 @@ export class StateMachine {
   }
 
   *#revokeTask(id: bigint): Task<Outcome> {
-    const keys = yield* this.#leases.keysTask(id, this.#budget);
-    const reason = yield* this.#auth.refuseKeysTask(this.#span, "write", keys, this.#budget);
+    const reason = this.#auth.refuseLease(this.#span, "write", id, this.#leases);
     if (reason !== undefined) return this.#refuse(reason);
-    const sorted = yield* sortTask(keys, compareKeys, this.#budget);
+    const keys = yield* this.#leases.keysTask(id, this.#budget);
     const txn = this.#begin();
-    for (const key of sorted) {
+    for (const key of keys) {
       txn.deleteKey(key);
       this.#budget.left -= revokeUnits;
       if (this.#budget.spent) yield;

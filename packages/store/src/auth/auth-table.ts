@@ -24,7 +24,6 @@ import type {
   AuthPort,
   AuthResult,
   LeaseKeys,
-  LeaseTable,
   Operation,
   PutAsked,
   Sender,
@@ -35,6 +34,7 @@ import { AuthRows } from "./auth-rows.js";
 import {
   eachLeaseOnce,
   refuseKey,
+  refuseLease,
   refuseOperation,
   refusePut,
   refuseRange,
@@ -144,26 +144,9 @@ export class AuthTable implements AuthPort {
     );
   }
 
-  /** Without `leases`, the keys that are attached to the leases of its puts are not checked. */
-  *refuseTxnTask(
-    sender: Sender,
-    txn: TxnRequest,
-    leases: Pick<LeaseTable, "keysTask"> | undefined,
-    budget: Budget,
-  ): Task<Reason | undefined> {
+  *refuseTxnTask(sender: Sender, txn: TxnRequest, leases: LeaseKeys, budget: Budget): Task<Reason | undefined> {
     if (!this.#isEnabled) return undefined;
-    const ids = new Set<bigint>();
-    const keysOf = (id: bigint): readonly string[] => {
-      ids.add(id);
-      return [];
-    };
-    let reason = yield* refuseTxnTask(this.#standingOf(sender), txn, { keysOf }, budget);
-    if (leases === undefined) return reason;
-    for (const id of ids) {
-      if (--budget.left <= 0) yield;
-      reason ??= yield* this.refuseKeysTask(sender, "write", yield* leases.keysTask(id, budget), budget);
-    }
-    return reason;
+    return yield* refuseTxnTask(this.#standingOf(sender), txn, eachLeaseOnce(leases, budget), budget);
   }
 
   refusePut(sender: Sender, key: string, put: PutAsked, leases: LeaseKeys): Reason | undefined {
@@ -172,6 +155,11 @@ export class AuthTable implements AuthPort {
 
   refuseRange(sender: Sender, key: string, rangeEnd: string): Reason | undefined {
     return this.#isEnabled ? refuseRange(this.#standingOf(sender), "read", key, rangeEnd) : undefined;
+  }
+
+  refuseLease(sender: Sender, access: Access, id: bigint, leases: LeaseKeys): Reason | undefined {
+    if (this.refuseAdmin(sender) === undefined) return undefined;
+    return refuseLease(this.#standingOf(sender), access, id, leases);
   }
 
   *refuseKeysTask(sender: Sender, access: Access, keys: readonly string[], budget: Budget): Task<Reason | undefined> {

@@ -49,12 +49,15 @@ export function refuseKey(standing: Standing, access: Access, key: string): Reas
  */
 export function refusePut(standing: Standing, key: string, put: PutAsked, leases: LeaseKeys): Reason | undefined {
   const refused = refuseKey(standing, "write", key) ?? (put.prevKv ? refuseKey(standing, "read", key) : undefined);
-  if (refused !== undefined || put.lease === 0n || isRoot(standing)) return refused;
-  for (const attached of leases.keysOf(put.lease)) {
-    const reason = refuseKey(standing, "write", attached);
-    if (reason !== undefined) return reason;
-  }
-  return undefined;
+  if (refused !== undefined || put.lease === 0n) return refused;
+  return refuseLease(standing, "write", put.lease, leases);
+}
+
+/** The access must extend to all keys of the lease. One without keys needs no permission. */
+export function refuseLease(standing: Standing, access: Access, id: bigint, leases: LeaseKeys): Reason | undefined {
+  if (typeof standing === "string") return leases.firstKey(id, "") === undefined ? undefined : standing;
+  if (standing.isRoot) return undefined;
+  return standing[access].holdsAll((from) => leases.firstKey(id, from)) ? undefined : "permissionDenied";
 }
 
 function refuseTxn(standing: Standing, txn: TxnRequest, leases: LeaseKeys): Reason | undefined {
@@ -94,15 +97,22 @@ export function* refuseTxnTask(
   return undefined;
 }
 
-/** Gives each lease's keys once: a transaction may have thousands of puts with the same lease. */
-export function eachLeaseOnce(leases: LeaseKeys): LeaseKeys {
+/** For a check that leaves out the keys that are attached to leases. */
+export const noLeaseKeys: LeaseKeys = { firstKey: () => undefined };
+
+/**
+ * Shows each lease's keys to one check only: a transaction may have thousands of puts with the same lease. `budget` pays for
+ * the lookups.
+ */
+export function eachLeaseOnce(leases: LeaseKeys, budget?: Budget): LeaseKeys {
   let seen: Set<bigint> | undefined;
   return {
-    keysOf: (id) => {
+    firstKey: (id, from) => {
       seen ??= new Set();
-      if (seen.has(id)) return [];
+      if (from === "" && seen.has(id)) return undefined;
       seen.add(id);
-      return leases.keysOf(id);
+      if (budget !== undefined) budget.left--;
+      return leases.firstKey(id, from);
     },
   };
 }
@@ -114,8 +124,4 @@ interface RequestedRange {
 
 function refuseKeys(standing: Standing, access: Access, { key, rangeEnd }: RequestedRange): Reason | undefined {
   return refuseRange(standing, access, latin1FromBytes(key), latin1FromBytes(rangeEnd));
-}
-
-function isRoot(standing: Standing): boolean {
-  return typeof standing !== "string" && standing.isRoot;
 }

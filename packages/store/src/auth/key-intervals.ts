@@ -53,6 +53,19 @@ export class KeyIntervals {
     return end === undefined || key < end;
   }
 
+  /**
+   * Whether all keys of another set are in this one. `firstKey` returns the first of them that is at or above a key. It is called
+   * once for each interval that has some, and not for each key.
+   */
+  holdsAll(firstKey: (from: string) => string | undefined): boolean {
+    for (let key = firstKey(""); key !== undefined; ) {
+      if (!this.holds(key)) return false;
+      const end = this.#his[this.#lastUpTo(key)];
+      key = end === undefined ? undefined : firstKey(end);
+    }
+    return true;
+  }
+
   /** A short text that is the same for equal sets: the FNV-1a hash of the merged intervals. */
   get digest(): string {
     if (this.#digest === undefined) {

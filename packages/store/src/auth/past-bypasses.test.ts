@@ -72,9 +72,9 @@ describe("past bypasses", () => {
 
   test.each([100, 1000])("the keys of a lease are checked once for %d puts", (count) => {
     apply({ leaseGrant: { id: 6n, ttl: 100 } });
-    const reads = [vi.spyOn(store.leases, "keysOf"), vi.spyOn(store.leases, "keysTask")];
+    const lookups = vi.spyOn(store.leases, "firstKey");
     expect(apply({ txn: { success: [padding(count, { lease: 6n })] } })).toBe("done");
-    expect(reads.flatMap(({ mock }) => mock.calls.map(([id]) => id))).toEqual([6n]);
+    expect(lookups.mock.calls).toEqual([[6n, ""]]);
   });
 
   test("the same ways are open to what the user may do", () => {

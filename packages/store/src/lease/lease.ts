@@ -5,8 +5,8 @@
 
 import type { Budget, Task } from "../budget.js";
 import type { HeapEntry } from "../deadline-heap.js";
-import { ShardedMap, shardOfKey } from "../sharded-map.js";
 import type { ExpirySpread } from "./expiry-spread.js";
+import { SortedKeys } from "./sorted-keys.js";
 
 export interface Lease extends HeapEntry {
   readonly id: bigint;
@@ -20,8 +20,8 @@ export interface Lease extends HeapEntry {
   promotion: Promotion | undefined;
   /** Monotonic ms. */
   expiryMs: number;
-  /** The attached keys (latin1 strings): none, one, many, or very many. */
-  keys: undefined | string | Set<string> | ShardedMap<string, true>;
+  /** The attached keys (latin1 strings): none, one, or several. */
+  keys: undefined | string | SortedKeys;
   /** Set while the lease waits for its next checkpoint. */
   checkpoint: CheckpointTimer | undefined;
 }
@@ -61,19 +61,11 @@ export function fullTermMs(lease: Lease): number {
   return (lease.remainingTtl > 0 ? lease.remainingTtl : lease.ttl) * 1000;
 }
 
-/** Larger key sets use a `ShardedMap`, because a `Set` would take long to rehash. */
-const setKeysMax = 4096;
-
 export function addKey(lease: Lease, key: string): void {
-  const { keys } = lease;
-  if (keys === undefined) lease.keys = key;
-  else if (typeof keys === "string") {
-    if (keys !== key) lease.keys = new Set([keys, key]);
-  } else if (keys instanceof ShardedMap) keys.set(key, true);
-  else if (keys.add(key).size > setKeysMax) {
-    const many = new ShardedMap<string, true>(shardOfKey);
-    for (const each of keys) many.set(each, true);
-    lease.keys = many;
+  if (lease.keys === undefined) lease.keys = key;
+  else {
+    if (typeof lease.keys === "string") lease.keys = new SortedKeys(lease.keys);
+    lease.keys.add(key);
   }
 }
 
@@ -81,20 +73,31 @@ export function deleteKey(lease: Lease, key: string): void {
   if (lease.keys === key) lease.keys = undefined;
   else if (typeof lease.keys === "object") {
     lease.keys.delete(key);
-    if (lease.keys.size === 0) lease.keys = undefined;
+    if (lease.keys.isEmpty) lease.keys = undefined;
   }
 }
 
-/** The attached keys in no order. */
-export function keysOf(lease: Lease): Iterable<string> {
-  if (lease.keys === undefined) return [];
-  if (typeof lease.keys === "string") return [lease.keys];
-  return lease.keys instanceof ShardedMap ? lease.keys.keyList() : lease.keys;
+/** See `SortedKeys.next`. An unknown lease has no keys. */
+export function nextKeys(lease: Lease | undefined, from: string, countMax: number): string[] {
+  const keys = lease?.keys;
+  if (typeof keys === "object") return keys.next(from, countMax);
+  return keys !== undefined && keys >= from ? [keys] : [];
 }
 
+/** Keys copied for a unit of work. */
+const copiesPerUnit = 4;
+
 /**
- * Copies the attached keys in slices. A key that is attached or detached between two slices may or may not be included.
+ * Copies the attached keys in byte order, in slices. A key that is attached or detached between two slices may or may not be
+ * included.
  */
-export function* keysTask(lease: Lease, budget: Budget): Task<string[]> {
-  return lease.keys instanceof ShardedMap ? yield* lease.keys.keyListTask(budget) : [...keysOf(lease)];
+export function* keysTask(lease: Lease | undefined, budget: Budget): Task<string[]> {
+  const keys: string[] = [];
+  for (let from = ""; ; from = `${keys.at(-1)}\0`) {
+    const run = nextKeys(lease, from, Number.POSITIVE_INFINITY);
+    if (run.length === 0) return keys;
+    for (const key of run) keys.push(key);
+    budget.left -= run.length / copiesPerUnit;
+    if (budget.spent) yield;
+  }
 }

@@ -88,9 +88,9 @@ describe("attachments", () => {
     lessor.grant(1n, 10, 0);
     lessor.grant(2n, 10, 0);
     for (const key of ["b", "a", "\xff", "a\0", "b"]) expect(lessor.attach(1n, key)).toBe(true);
-    expect(lessor.keysOf(1n).sort()).toEqual(["a", "a\0", "b", "\xff"]);
+    expect(lessor.keysOf(1n)).toEqual(["a", "a\0", "b", "\xff"]);
     lessor.attach(2n, "a");
-    expect(lessor.keysOf(1n).sort()).toEqual(["a\0", "b", "\xff"]);
+    expect(lessor.keysOf(1n)).toEqual(["a\0", "b", "\xff"]);
     expect(lessor.leaseOf("a")).toBe(2n);
     lessor.detach("a");
     lessor.detach("unknown");
@@ -114,7 +114,7 @@ describe("attachments", () => {
       budget.left = 100;
     }
     expect(slices).toBeGreaterThan(10);
-    expect(step.value.sort()).toEqual(keys.sort());
+    expect(step.value).toEqual(keys.sort());
   });
 
   it("does not attach to an unknown lease, but to an expired one that is not revoked", () => {

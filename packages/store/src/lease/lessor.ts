@@ -14,7 +14,7 @@
 
 import { assert, limits, type Reason } from "@etcd-ts/api";
 import type { Backend } from "../backend.js";
-import { type Budget, sortTask, type Task } from "../budget.js";
+import { Budget, runToEnd, sortTask, type Task } from "../budget.js";
 import { DeadlineHeap } from "../deadline-heap.js";
 import { ShardedMap, shardOfId, shardOfKey } from "../sharded-map.js";
 import { ExpirySpread } from "./expiry-spread.js";
@@ -23,10 +23,10 @@ import {
   type CheckpointTimer,
   deleteKey,
   fullTermMs,
-  keysOf,
   keysTask,
   type Lease,
   newLease,
+  nextKeys,
   type Promotion,
 } from "./lease.js";
 import { decodeLeaseRow, encodeLeaseRow, leaseRowAfter, leaseRowKey } from "./lease-record.js";
@@ -199,7 +199,7 @@ export class Lessor {
   remove(id: bigint): boolean {
     const lease = this.#leases.get(id);
     if (lease === undefined) return false;
-    for (const key of keysOf(lease)) this.#forgetKey(key);
+    for (const key of this.keysOf(id)) this.#forgetKey(key);
     this.#leases.delete(id);
     if (this.#promotion !== undefined && lease.promotion === this.#promotion) {
       this.#expiries.remove(lease);
@@ -240,16 +240,19 @@ export class Lessor {
     if (this.#leaseOfKey.delete(key)) this.#attachedKeyBytes -= key.length;
   }
 
-  /** The keys attached to a lease, in no order; none for an unknown lease. The array is the caller's. */
+  /** The keys attached to a lease, in byte order; none for an unknown lease. The array is the caller's. */
   keysOf(id: bigint): string[] {
-    const lease = this.#leases.get(id);
-    return lease === undefined ? [] : [...keysOf(lease)];
+    return runToEnd(this.keysTask(id, new Budget(Number.POSITIVE_INFINITY)));
   }
 
   /** The same in slices. A key that is attached or detached between two slices may or may not be included. */
-  *keysTask(id: bigint, budget: Budget): Task<string[]> {
-    const lease = this.#leases.get(id);
-    return lease === undefined ? [] : yield* keysTask(lease, budget);
+  keysTask(id: bigint, budget: Budget): Task<string[]> {
+    return keysTask(this.#leases.get(id), budget);
+  }
+
+  /** The first key of a lease that is at or above `from`. */
+  firstKey(id: bigint, from: string): string | undefined {
+    return nextKeys(this.#leases.get(id), from, 1)[0];
   }
 
   /**

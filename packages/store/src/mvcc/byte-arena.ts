@@ -68,6 +68,12 @@ export class ByteArena {
     this.#before = [];
   }
 
+  /** Forgets the content and gives its pieces back to the pool. No view of it may be used afterwards. */
+  release(): void {
+    for (const piece of [...this.#before, this.#bytes]) this.#pool?.give(piece);
+    this.clear(0);
+  }
+
   #makeRoom(length: number): void {
     const lo = this.#length;
     const needed = lo + length;

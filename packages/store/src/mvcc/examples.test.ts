@@ -4,7 +4,7 @@ import { Compare_CompareResult, Compare_CompareTarget } from "@etcd-ts/api/etcds
 import { describe, expect, test } from "vitest";
 import { bytes, StoreFixture, text } from "../testing/store-fixture.js";
 import { checkTxn } from "../txn/check-request.js";
-import { sortOrder, sortTarget } from "./range.js";
+import { sortOrder, sortTarget } from "./selection.js";
 
 /** a=5, b=4, c=3, d=2, e=1 at revisions 2 to 6. */
 function fiveKeys(): StoreFixture {

@@ -81,7 +81,7 @@ export interface CompactionOutcome {
 
 export class Mvcc implements WatchSource {
   readonly counts: OperationCounts = new OperationCounts();
-  /** Takes back the pieces of a result of `startRange`, if it has several. */
+  /** Takes back the pieces of a range or deletion that has several, also within a transaction. */
   readonly pieces: PiecePool;
   /** Takes over the hashes of those compactions that it wants, one at a time. `run` is called within an entry. */
   hashRunner: { wantsHash(): boolean; run(hash: DetachedHash): void } | undefined;
@@ -118,7 +118,7 @@ export class Mvcc implements WatchSource {
     });
     this.#backend = options.backend;
     this.#index = new KeyIndex(options.indexChunkKeys);
-    this.#records = new RecordStore(options.backend, this.#ring, this.#index);
+    this.#records = new RecordStore(options.backend, this.#ring, this.#index, this.pieces);
     this.#pins = new Pins();
     this.#compactor = this.#newCompactor();
   }
@@ -206,7 +206,7 @@ export class Mvcc implements WatchSource {
     this.#detachedHash = undefined;
     this.#backend = backend;
     this.#index = restored.index;
-    this.#records = new RecordStore(backend, this.#ring, this.#index);
+    this.#records = new RecordStore(backend, this.#ring, this.#index, this.pieces);
     this.#pins = new Pins();
     this.#compactor = this.#newCompactor();
     this.#currentRevision = restored.currentRevision;

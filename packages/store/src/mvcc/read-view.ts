@@ -8,15 +8,14 @@ import type { Fetches } from "../fetches.js";
 import { recordChunkTag } from "../records/record.js";
 import { ByteArena } from "./byte-arena.js";
 import type { KeyIndex, Located } from "./key-index.js";
+import { type KeyInterval, visitLive } from "./live-keys.js";
 import {
-  type KeyInterval,
   type RangeRequest,
   type RangeResult,
   type ReadBounds,
   type RefusedRange,
   rangeTask,
   readPoint,
-  visitLive,
 } from "./range.js";
 import type { RecordStore } from "./record-store.js";
 
@@ -78,7 +77,9 @@ export class ReadView implements ReadBounds {
   /** Calls `onLive` for each live key of the interval in order, until it returns false. */
   visitTask(interval: KeyInterval, budget: Budget, onLive: (key: string, at: Located) => boolean): Task<void> {
     const index = this.#index;
-    return visitLive(index, interval, this.currentRevision, budget, (slot) => onLive(index.keyOf(slot), index.located));
+    return visitLive({ index, interval, atRevision: this.currentRevision, budget }, (slot) =>
+      onLive(index.keyOf(slot), index.located),
+    );
   }
 
   /** Reads a range; `kvs` belongs to the caller. */

@@ -19,6 +19,7 @@ import {
 } from "../records/record.js";
 import type { ByteArena } from "./byte-arena.js";
 import type { KeyIndex, Located } from "./key-index.js";
+import type { PiecePool } from "./piece-pool.js";
 import { notInRing, type RecordRing } from "./record-ring.js";
 import { checkRecord } from "./row-check.js";
 
@@ -30,12 +31,15 @@ const blockReadUnits = 64;
 
 export class RecordStore {
   readonly backend: Backend;
+  /** The buffers for large copies of records. */
+  readonly pieces: PiecePool;
   readonly #ring: RecordRing;
   readonly #index: KeyIndex;
   #tombstone: Uint8Array = new Uint8Array(256);
 
-  constructor(backend: Backend, ring: RecordRing, index: KeyIndex) {
+  constructor(backend: Backend, ring: RecordRing, index: KeyIndex, pieces: PiecePool) {
     this.backend = backend;
+    this.pieces = pieces;
     this.#ring = ring;
     this.#index = index;
   }
@@ -90,13 +94,7 @@ export class RecordStore {
       arena.target[offset] = tag;
       return size;
     }
-    const record = this.#backendRecord(at.slot, at.main, at.sub, budget);
-    const size = sizeChunk(record.length);
-    const offset = arena.reserve(size);
-    const target = arena.target;
-    target[offset] = tag;
-    copyBytes(record, 0, record.length, target, writeNumber(target, offset + 1, record.length));
-    return size;
+    return appendChunk(this.#backendRecord(at.slot, at.main, at.sub, budget), arena, tag);
   }
 
   /** The record chunk; a view that is valid until the next write, or a fresh copy. `slot`: the key's, if it is known. */
@@ -133,6 +131,16 @@ export class RecordStore {
     checkRecord(backend, this.#index, { slot, main, sub }, record);
     return record;
   }
+}
+
+/** Appends a KeyValue to `arena` as a chunk under `tag`; returns the chunk's bytes. */
+export function appendChunk(record: Uint8Array, arena: ByteArena, tag: number): number {
+  const size = sizeChunk(record.length);
+  const offset = arena.reserve(size);
+  const target = arena.target;
+  target[offset] = tag;
+  copyBytes(record, 0, record.length, target, writeNumber(target, offset + 1, record.length));
+  return size;
 }
 
 /** Offset after the chunk that begins at `start`. */

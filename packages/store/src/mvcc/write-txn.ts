@@ -11,8 +11,9 @@ import { encodeChunk, type RecordMeta } from "../records/record.js";
 import type { Change } from "../watch/source.js";
 import { ByteArena } from "./byte-arena.js";
 import type { KeyIndex } from "./key-index.js";
+import { type KeyInterval, visitLive, visitRecords } from "./live-keys.js";
 import type { OperationCounts } from "./operation-counts.js";
-import { type KeyInterval, type ReadBounds, visitLive, visitRecords } from "./range.js";
+import type { ReadBounds } from "./range.js";
 import { ReadView } from "./read-view.js";
 import type { RecordStore } from "./record-store.js";
 
@@ -194,7 +195,7 @@ export class WriteTxn {
     if (interval.point) return this.deletePoint(interval.lo, options, budget);
     this.#countDelete(options);
     const readRevision = this.currentRevision;
-    const prevKvs = new ByteArena();
+    const prevKvs = new ByteArena(this.#records.pieces);
     let deleted = 0;
     const deleteOne = (slot: number): boolean => {
       if (options.prevKv) budget.spendOnBytes(this.#records.append(this.#index.located, prevKvs, prevKvsTag, budget));
@@ -205,7 +206,7 @@ export class WriteTxn {
     };
     const read = { index: this.#index, records: this.#records, interval, atRevision: readRevision, budget };
     if (options.prevKv) yield* visitRecords(read, Number.POSITIVE_INFINITY, deleteOne);
-    else yield* visitLive(this.#index, interval, readRevision, budget, deleteOne);
+    else yield* visitLive(read, deleteOne);
     return { kind: "deleteRange", revision: this.currentRevision, deleted, prevKvs: prevKvs.view() };
   }
 

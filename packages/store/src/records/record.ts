@@ -145,6 +145,18 @@ export function recordKey(bytes: Uint8Array): Uint8Array {
   return bytes.subarray(start, start + length);
 }
 
+/** The value of a stored KeyValue without decoding the rest; a view of `bytes`. */
+export function recordValue(bytes: Uint8Array): Uint8Array {
+  for (let at = 0; at < bytes.length; ) {
+    const tag = bytes[at++] as number;
+    const start = varintEnd(bytes, at);
+    at = tag === 0x0a || tag === 0x2a ? start + readVarint(bytes, at) : start;
+    assert(at <= bytes.length, "a stored record's field ends within the record");
+    if (tag === 0x2a) return bytes.subarray(start, at);
+  }
+  return emptyBytes;
+}
+
 function varintEnd(bytes: Uint8Array, offset: number): number {
   let at = offset;
   while (at < bytes.length && (bytes[at] as number) >= 0x80) at++;

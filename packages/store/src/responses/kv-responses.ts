@@ -60,7 +60,8 @@ function writeNumberField(tag: number, value: number, target: Uint8Array, offset
   return writeNumber(target, offset + 1, value);
 }
 
-function placePieces(pieces: Pieces, target: Uint8Array, offset: number, splices: Splices | undefined): number {
+/** Copies the pieces, or leaves them to `splices` if they are several. Returns the offset after what it has written. */
+export function placePieces(pieces: Pieces, target: Uint8Array, offset: number, splices?: Splices): number {
   if (splices === undefined || pieces instanceof Uint8Array) return writePieces(pieces, target, offset);
   splices.add(pieces, offset);
   return offset;

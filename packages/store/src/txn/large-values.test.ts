@@ -3,7 +3,7 @@
 import { createRangeRequest, createTxnRequest, type RequestOpInit } from "@etcd-ts/api/etcdserverpb";
 import { expect, test } from "vitest";
 import { Budget, runToEnd } from "../budget.js";
-import { sortOrder, sortTarget } from "../mvcc/range.js";
+import { sortOrder, sortTarget } from "../mvcc/selection.js";
 import { sizeInPieces } from "../responses/kv-responses.js";
 import { bytes, StoreFixture } from "../testing/store-fixture.js";
 import { txnTask } from "./execute-txn.js";

@@ -16,6 +16,8 @@ export class CatchUpQueue {
    * kept.
    */
   within: { readonly main: number; readonly sub: number } | undefined = undefined;
+  /** The round does not search the index for its rows again before it has reached this revision. */
+  scansUntil = 0;
   /** In the order they will be taken. */
   readonly #waiting = new Set<Watcher>();
 
@@ -37,6 +39,7 @@ export class CatchUpQueue {
   fillRound(watchersMax: number): void {
     if (this.round.size > 0) return;
     this.within = undefined;
+    this.scansUntil = 0;
     for (const watcher of this.#waiting) {
       if (this.round.size >= watchersMax) return;
       this.#waiting.delete(watcher);

@@ -2,7 +2,7 @@
 
 import { crc32c } from "@etcd-ts/api";
 import { decodeWatchResponse } from "@etcd-ts/api/etcdserverpb";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { MemoryBackend } from "../memory-backend.js";
 import { Mvcc } from "../mvcc/mvcc.js";
 import { ResponseHeaders } from "./response-headers.js";
@@ -153,6 +153,16 @@ describe("a watcher that resumes 2,000 revisions back", () => {
     expect(world.read(world.open(specs.map((spec) => ({ ...spec, startRevision: 2 }))))).toEqual(revisions);
     expect(world.backend.rowsRead).toBeLessThanOrEqual(rowsMax);
   });
+});
+
+it("a watcher that catches up on large values does not search the index in every step", () => {
+  const world = new World();
+  world.hub = new WatchHub(world.mvcc, { syncBytesMax: 10_000 });
+  for (let write = 0; write < 200; write++) world.write(`k${write}`, 1000);
+  const searches = vi.spyOn(world.mvcc, "selectRows");
+  const [revisions] = world.read(world.open([{ key: "", kind: "range", startRevision: 2 }]));
+  expect(revisions).toHaveLength(200);
+  expect(searches).toHaveBeenCalledTimes(1);
 });
 
 it("rows that are found through the index give every watcher every event or one cancellation", () => {

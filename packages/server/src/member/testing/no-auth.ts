@@ -14,6 +14,7 @@ export const noAuth: AuthPort = {
   },
   refusePut: () => undefined,
   refuseRange: () => undefined,
+  refuseLease: () => undefined,
   refuseKeysTask: () => {
     throw new Error("keys are judged in the store's tests");
   },

@@ -99,8 +99,8 @@ export const leasesBugs: readonly Bug[] = [
     name: "lease-revoke-keeps-keys",
     history: "a revoked lease leaves one of its keys behind",
     file: "store/src/apply/state-machine.ts",
-    find: "yield* sortTask(keys, compareKeys, this.#budget);",
-    replace: "(yield* sortTask(keys, compareKeys, this.#budget)).slice(1);",
+    find: "yield* this.#leases.keysTask(id, this.#budget);",
+    replace: "(yield* this.#leases.keysTask(id, this.#budget)).slice(1);",
     replay: { seed: 1, overrides: { ...alone, leases: true, clients: 12 } },
   },
   {
