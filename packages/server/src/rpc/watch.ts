@@ -112,7 +112,7 @@ function openWatch(
       member.watchSends.sent(response.eventCount);
       blocked = !(pieces === undefined
         ? call.send(response.sizeBytes, (target, offset) => response.write(target, offset))
-        : call.sendPieces(pieces));
+        : call.sendPieces(pieces, response.owner));
     }
     if (paused && !stream.isReplyQueueFull) {
       paused = false;

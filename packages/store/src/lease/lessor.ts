@@ -345,8 +345,12 @@ export class Lessor {
     }
     const leases = this.#leases.valueList();
     if (this.#promotion === undefined) return leases.map((lease) => lease.id);
-    const sorted = yield* sortTask(leases, (left, right) => left.expiryMs - right.expiryMs, budget);
-    return sorted.map((lease) => lease.id);
+    // A copy of the expiries is quicker to compare, and does not change between the slices.
+    const expiries = leases.map((lease) => lease.expiryMs);
+    const byExpiry = (left: number, right: number): number =>
+      Math.sign((expiries[left] as number) - (expiries[right] as number)) | 0;
+    const places = leases.map((_lease, at) => at);
+    return (yield* sortTask(places, byExpiry, budget)).map((at) => (leases[at] as Lease).id);
   }
 
   /**

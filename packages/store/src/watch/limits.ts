@@ -40,7 +40,9 @@ export const packedBytesMin: number = mergedBytesMax;
 /** From this size of its events on, a response refers to their bytes and is no copy, so that streams share them. */
 export const sharedEventBytesMin: number = 16 * 1024;
 
-/** Bytes of events share arrays of this size; an event of a quarter of it or more gets its own. */
+/** An event of this size or more has a buffer of its own, which is used again. */
+export const pooledEventBytesMin: number = 4 * 1024;
+/** Smaller events share arrays of this size. */
 export const eventSlabBytes: number = 32 * 1024;
 
 /** What `--max-request-bytes` is exceeded by before a response is split into fragments. */

@@ -20,9 +20,14 @@ export class SharedEvents {
       if (event.bytes(false).length < sharedEventBytesMin) continue;
       const name = nameOf(event);
       const held = this.#held.get(name) ?? { event, holders: 0 };
+      // The holders may have different events of the same row, so the one that is kept here needs a hold of its own.
+      if (held.holders === 0) held.event.hold();
       held.holders += change;
-      if (held.holders === 0) this.#held.delete(name);
-      else this.#held.set(name, held);
+      if (held.holders > 0) this.#held.set(name, held);
+      else {
+        this.#held.delete(name);
+        held.event.release();
+      }
     }
   }
 }

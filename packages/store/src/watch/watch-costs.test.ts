@@ -5,7 +5,10 @@ import { decodeWatchResponse } from "@etcd-ts/api/etcdserverpb";
 import { describe, expect, it, vi } from "vitest";
 import { MemoryBackend } from "../memory-backend.js";
 import { Mvcc } from "../mvcc/mvcc.js";
+import { whole } from "../testing/store-fixture.js";
+import { EventMemory } from "./event-memory.js";
 import { ResponseHeaders } from "./response-headers.js";
+import { take, takeAll } from "./testing/client.js";
 import { mvccStore, runScenarios } from "./testing/run-scenarios.js";
 import { WatchHub } from "./watch-hub.js";
 
@@ -36,10 +39,10 @@ class World {
   }
 
   /** Without a size, the key is deleted. */
-  write(key, sizeBytes?) {
+  write(key, sizeBytes?, byte = 0) {
     const txn = this.mvcc.begin();
     if (sizeBytes === undefined) txn.deleteKey(key);
-    else txn.put(key, new Uint8Array(sizeBytes), 0n);
+    else txn.put(key, new Uint8Array(sizeBytes).fill(byte), 0n);
     this.mvcc.publish(txn);
   }
 
@@ -135,6 +138,82 @@ describe("streams whose clients have stopped reading", () => {
   });
 });
 
+describe("the buffer of a large event", () => {
+  const valuesOf = ({ events }) => events.map(({ kv, prevKv }) => [kv.value.at(-1), prevKv?.value.at(-1)]);
+
+  it.each([
+    [6000, false],
+    [6000, true],
+    [20_000, true],
+  ])("is used again once the event is sent: %i bytes, prevKv %s", (sizeBytes, prevKv) => {
+    const world = new World();
+    world.hub = new WatchHub(world.mvcc, { syncBytesMax: 50_000, streamLimits: { bytesMax: 50_000 } });
+    world.hub.follow(world.mvcc);
+    const taken = vi.spyOn(EventMemory.prototype, "take");
+    for (let byte = 1; byte <= 100; byte++) world.write("a", sizeBytes, byte);
+    const stream = world.open([{ key: "a", startRevision: 2, prevKv }]);
+    const values = [];
+    for (let byte = 101; byte <= 200; byte++) {
+      world.write("a", sizeBytes, byte);
+      world.sync();
+      values.push(...takeAll(stream).flatMap(valuesOf));
+    }
+    const buffers = new Set(taken.mock.results.map(({ value }) => value.buffer));
+    taken.mockRestore();
+    expect(values).toEqual(times(200, (at) => [at + 1, prevKv && at > 0 ? at : undefined]));
+    expect(buffers.size).toBeLessThan(50);
+  });
+
+  /** Writes and reads events of another key, which take every free buffer. */
+  function churn(world) {
+    const stream = world.open([{ key: "b" }]);
+    times(3, () => world.write("b", 20_000, 9));
+    takeAll(stream);
+  }
+
+  it("is kept for a slower stream, and for a connection that has not sent all its pieces", () => {
+    const world = new World();
+    const [quick, slow] = times(2, () => world.open([{ key: "a" }]));
+    world.write("a", 20_000, 1);
+    takeAll(quick);
+    churn(world);
+    const { pieces, owner } = slow.next(headers);
+    world.hub.closeStream(slow);
+    owner.give();
+    churn(world);
+    expect(valuesOf(decodeWatchResponse(whole(pieces)))).toEqual([[1, undefined]]);
+  });
+
+  it("is kept while a watcher that resumes can find it", () => {
+    const world = new World();
+    world.write("a", 20_000, 1);
+    const resume = () => {
+      const stream = world.open([{ key: "a", startRevision: 2 }]);
+      world.sync();
+      return stream;
+    };
+    const [first, second] = [resume(), resume()];
+    take(first);
+    take(second);
+    take(first);
+    churn(world);
+    expect(valuesOf(take(resume()))).toEqual([[1, undefined]]);
+  });
+
+  it("waits for its next use only within a limit, and sizes that are no longer needed make room", () => {
+    const memory = new EventMemory({ pooledBytesMin: 1000, freeBytesMax: 10_000 });
+    const reused = (count, sizeBytes) => {
+      const given = times(count, () => memory.take(sizeBytes));
+      for (const bytes of given) memory.give(bytes.fill(1));
+      const again = times(count, () => memory.take(sizeBytes));
+      for (const bytes of again) memory.give(bytes);
+      return again.filter(([first]) => first === 1).length;
+    };
+    expect([reused(4, 2048), reused(2, 4096)]).toEqual([4, 2]);
+    expect(reused(20, 1024)).toBeLessThan(10);
+  });
+});
+
 describe("a watcher that resumes 2,000 revisions back", () => {
   const world = new World();
   for (let write = 0; write < 2000; write++) {
@@ -153,6 +232,15 @@ describe("a watcher that resumes 2,000 revisions back", () => {
     expect(world.read(world.open(specs.map((spec) => ({ ...spec, startRevision: 2 }))))).toEqual(revisions);
     expect(world.backend.rowsRead).toBeLessThanOrEqual(rowsMax);
   });
+});
+
+it("a watcher that catches up with previous values reads each row, and its previous one, about once", () => {
+  const world = new World();
+  world.hub = new WatchHub(world.mvcc, { syncBytesMax: 50_000 });
+  for (let write = 0; write < 200; write++) world.write("a", 1000);
+  world.backend.rowsRead = 0;
+  expect(world.read(world.open([{ key: "a", startRevision: 2, prevKv: true }]))[0]).toHaveLength(200);
+  expect(world.backend.rowsRead).toBeLessThan(440);
 });
 
 it("a watcher that catches up on large values does not search the index in every step", () => {

@@ -22,13 +22,13 @@
 import { assert } from "@etcd-ts/api";
 import { DeadlineHeap } from "../deadline-heap.js";
 import type { Fetches } from "../fetches.js";
-import { SlabAllocator } from "../slab.js";
 import { CatchUpFetcher, wantsPrevious } from "./catch-up-fetcher.js";
 import { CatchUpQueue } from "./catch-up-queue.js";
+import { EventMemory } from "./event-memory.js";
 import {
-  eventSlabBytes,
   longKeyBytesOf,
   packedBytesMin,
+  pooledEventBytesMin,
   streamBytesMax,
   streamEventsMax,
   syncBytesMax,
@@ -58,6 +58,7 @@ export interface WatchHubOptions {
   readonly syncRevisionsMax?: number;
   readonly syncBytesMax?: number;
   readonly packedBytesMin?: number;
+  readonly pooledEventBytesMin?: number;
 }
 
 export class WatchHub {
@@ -83,7 +84,7 @@ export class WatchHub {
   #watcherCount = 0;
   #longKeyBytes = 0;
   #eventsTotal = 0;
-  readonly #slab = new SlabAllocator(eventSlabBytes);
+  readonly #memory: EventMemory;
   #fetcher: CatchUpFetcher | undefined;
   #recent: RecentWatchers | undefined;
 
@@ -97,6 +98,10 @@ export class WatchHub {
     this.#syncRevisionsMax = options?.syncRevisionsMax ?? syncRevisionsMax;
     this.#syncBytesMax = options?.syncBytesMax ?? syncBytesMax;
     this.#packedBytesMin = options?.packedBytesMin ?? packedBytesMin;
+    this.#memory = new EventMemory({
+      pooledBytesMin: options?.pooledEventBytesMin ?? pooledEventBytesMin,
+      freeBytesMax: Math.min(streamBytesMax, this.#budget.streamBytes),
+    });
   }
 
   /** Subscribes to the revisions that the store publishes from now on. */
@@ -201,9 +206,11 @@ export class WatchHub {
       if (watcher.minRevision > revision) return;
       matched.push(watcher);
       if (!watcher.wants(change.tombstone)) return;
-      events ??= [WatchEvent.ofChange(change, revision, this.#slab)];
+      events ??= [WatchEvent.ofChange(change, revision, this.#memory)];
       watcher.collected = events;
-      watcher.collectedBytes = (events[0] as WatchEvent).bytes(false).length;
+      const event = events[0] as WatchEvent;
+      event.hold();
+      watcher.collectedBytes = event.bytes(false).length;
     });
     return matched;
   }
@@ -220,9 +227,8 @@ export class WatchHub {
           matched.push(watcher);
         }
         if (!watcher.wants(change.tombstone)) return;
-        event ??= WatchEvent.ofChange(change, revision, this.#slab);
-        watcher.collected.push(event);
-        watcher.collectedBytes += event.bytes(false).length;
+        event ??= WatchEvent.ofChange(change, revision, this.#memory);
+        collect(watcher, event);
       });
     }
     return matched;
@@ -451,12 +457,11 @@ export class WatchHub {
       this.#queue.group.visit(key, (watcher) => {
         if (watcher.minRevision > rowMain || !watcher.wants(tombstone)) return;
         event ??= sending.find(rowMain, sub, value.length);
-        event ??= WatchEvent.ofRow({ main: rowMain, sub, key, tombstone, value }, this.#slab);
-        watcher.collected ??= [];
-        watcher.collected.push(event);
-        watcher.collectedBytes += event.bytes(false).length;
+        event ??= WatchEvent.ofRow({ main: rowMain, sub, key, tombstone, value }, this.#memory);
+        collect(watcher, event);
         if (watcher.collectedBytes >= streamBytes) isBatchFull = true;
-        bytes += value.length;
+        // A previous value is about as large. Rows whose previous values do not fit the step would be read again.
+        bytes += watcher.prevKv ? 2 * value.length : value.length;
         if (watcher.prevKv) isPreviousWanted = true;
       });
       if (event !== undefined && isPreviousWanted) withPrevious.push(event);
@@ -479,7 +484,7 @@ export class WatchHub {
     for (const event of events) {
       if (event.revision !== revision && bytes >= bytesMax) return event.revision;
       revision = event.revision;
-      event.loadPrevious(this.#source, this.#slab, this.#oldestRevision());
+      event.loadPrevious(this.#source, this.#oldestRevision());
       bytes += event.bytes(true).length;
     }
     return undefined;
@@ -537,7 +542,7 @@ export class WatchHub {
   #loadPrevious(events: readonly WatchEvent[]): number {
     let bytes = 0;
     for (const event of events) {
-      event.loadPrevious(this.#source, this.#slab, this.#oldestRevision());
+      event.loadPrevious(this.#source, this.#oldestRevision());
       bytes += event.bytes(true).length;
     }
     return bytes;
@@ -581,6 +586,14 @@ function park(watcher: Watcher): void {
   watcher.stream.parked.add(watcher);
 }
 
+/** The watcher's stream releases the event when it has sent it. */
+function collect(watcher: Watcher, event: WatchEvent): void {
+  event.hold();
+  watcher.collected ??= [];
+  watcher.collected.push(event);
+  watcher.collectedBytes += event.bytes(false).length;
+}
+
 function forgetCollected(watcher: Watcher): void {
   watcher.collected = undefined;
   watcher.collectedBytes = 0;
@@ -593,6 +606,7 @@ function forgetFrom(watcher: Watcher, revision: number): void {
   for (let last = collected.at(-1); last !== undefined && last.revision >= revision; last = collected.at(-1)) {
     watcher.collectedBytes -= last.bytes(false).length;
     collected.pop();
+    last.release();
   }
 }
 

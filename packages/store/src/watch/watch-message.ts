@@ -19,8 +19,10 @@ export interface WatchResponse {
   readonly sizeBytes: number;
   /** Writes exactly `sizeBytes` bytes at `offset`. Call it before the stream's next `next`. */
   write(target: Uint8Array, offset: number): void;
-  /** The same bytes as arrays that no longer change; given for a large response, so that it need not be copied. */
+  /** The same bytes in several arrays, for a large response that need not be copied. They do not change until they go to `owner`. */
   readonly pieces?: readonly Uint8Array[] | undefined;
+  /** Is told of each piece that has been sent. */
+  readonly owner?: { give(): void } | undefined;
 }
 
 /** Events and bytes of one response. */
@@ -175,6 +177,8 @@ export class EventsResponse implements WatchResponse {
   readonly #hi: number;
   readonly #isFragment: boolean;
   readonly eventCount: number;
+  readonly pieces: readonly Uint8Array[] | undefined = undefined;
+  readonly owner: { give(): void } | undefined = undefined;
 
   constructor(
     message: EventsMessage,
@@ -188,14 +192,13 @@ export class EventsResponse implements WatchResponse {
     this.#isFragment = piece.isFragment;
     this.eventCount = piece.hi - piece.lo;
     this.sizeBytes = envelopeBytes(message.watcher, header, piece.isFragment) + piece.eventBytes;
-  }
-
-  get pieces(): readonly Uint8Array[] | undefined {
-    if (this.sizeBytes < sharedEventBytesMin * this.eventCount) return undefined;
-    const { watcher, events } = this.#message;
-    const envelope = new Uint8Array(envelopeBytes(watcher, this.#header, this.#isFragment));
+    if (this.sizeBytes < sharedEventBytesMin * this.eventCount) return;
+    const { watcher } = message;
+    const events = message.events.slice(piece.lo, piece.hi);
+    const envelope = new Uint8Array(envelopeBytes(watcher, header, piece.isFragment));
     this.#writeEnvelope(envelope, 0);
-    return [envelope, ...events.slice(this.#lo, this.#hi).map((event) => event.bytes(watcher.prevKv))];
+    this.pieces = [envelope, ...events.map((event) => event.bytes(watcher.prevKv))];
+    this.owner = holdUntilSent(events, this.pieces.length);
   }
 
   write(target: Uint8Array, offset: number): void {
@@ -230,6 +233,17 @@ export class EventsResponse implements WatchResponse {
     }
     return at;
   }
+}
+
+/** The connection may still have pieces when the stream has gone on to its next response. */
+function holdUntilSent(events: readonly WatchEvent[], pieceCount: number): { give(): void } {
+  for (const event of events) event.hold();
+  let unsent = pieceCount;
+  return {
+    give() {
+      if (--unsent === 0) for (const event of events) event.release();
+    },
+  };
 }
 
 /** A response with many events. */

@@ -361,6 +361,7 @@ export class WatchStream {
     this.#sending = undefined;
     if (hasLargeEvents(message)) this.#budget.sending.count(message.events, -1);
     this.#uncount(message);
+    if (message.kind === "events") for (const event of message.events) event.release();
     return true;
   }
 

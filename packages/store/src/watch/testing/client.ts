@@ -26,6 +26,7 @@ export function take(stream: WatchStream, onPieces?: () => void): WatchResponse 
     if (!equalBytes(whole(response.pieces), target.subarray(margin, target.length - margin))) {
       throw new Error("the pieces of a response are not the response");
     }
+    for (const _piece of response.pieces) response.owner?.give();
   }
   const decoded = decodeWatchResponse(target, margin, target.length - margin);
   const canonical = messageBytes(watch.watch.response, decoded);

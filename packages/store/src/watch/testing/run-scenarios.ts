@@ -64,6 +64,7 @@ export function runScenarios(
     syncBytesMax: fc.constantFrom(1, 50, 100_000),
     heldBytesMax: fc.constantFrom(1, 60, 300, 100_000, 100_000),
     packedBytesMin: fc.constantFrom(1, 30, 100_000),
+    pooledEventBytesMin: fc.constantFrom(1, 1, 100_000),
   });
   const commands = fc.array(command, { minLength: commandsMax / 2, maxLength: commandsMax, size: "max" });
   fc.assert(
