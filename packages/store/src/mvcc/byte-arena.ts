@@ -3,16 +3,18 @@
  * longer fits into a piece begins the next one, so that growing never copies much.
  */
 
+import { emptyBytes } from "@etcd-ts/api";
 import { copyBytes } from "../records/copy-bytes.js";
 import type { Pieces } from "../records/pieces.js";
 import { type PiecePool, pieceBytes } from "./piece-pool.js";
 
-const initialBytes = 4096;
+/** The first append gets only what it needs, since there is often no other. A buffer that grows gets at least this. */
+const grownBytesMin = 4096;
 
 /** A piece does not grow beyond `pieceBytes`, unless a single append needs more. */
 export class ByteArena {
   readonly #pool: PiecePool | undefined;
-  #bytes: Uint8Array = new Uint8Array(0);
+  #bytes: Uint8Array = emptyBytes;
   #length = 0;
   /** Pieces that are full. */
   #before: Uint8Array[] = [];
@@ -20,7 +22,7 @@ export class ByteArena {
    * After a response of several pieces, the list's next page is likely as large, so it starts with a whole piece and
    * copies nothing.
    */
-  #firstBytes = initialBytes;
+  #firstBytes = 0;
 
   constructor(pool?: PiecePool) {
     this.#pool = pool;
@@ -62,9 +64,9 @@ export class ByteArena {
   /** Forgets the content and keeps the buffer, unless it grew beyond `keepBytesMax`. */
   clear(keepBytesMax: number): void {
     this.#length = 0;
-    this.#firstBytes = this.#before.length === 0 ? initialBytes : pieceBytes;
+    this.#firstBytes = this.#before.length === 0 ? 0 : pieceBytes;
     if (this.#bytes.length <= keepBytesMax && this.#before.length === 0) return;
-    this.#bytes = new Uint8Array(0);
+    this.#bytes = emptyBytes;
     this.#before = [];
   }
 
@@ -83,8 +85,9 @@ export class ByteArena {
       this.#length = 0;
       return;
     }
-    const grown = this.#allocate(Math.max(needed, Math.min(this.#bytes.length * 2, pieceBytes), this.#firstBytes));
-    grown.set(this.#bytes.subarray(0, lo));
+    const doubled = this.#bytes.length === 0 ? this.#firstBytes : Math.max(this.#bytes.length * 2, grownBytesMin);
+    const grown = this.#allocate(Math.max(needed, Math.min(doubled, pieceBytes)));
+    if (lo > 0) grown.set(this.#bytes.subarray(0, lo));
     this.#bytes = grown;
   }
 

@@ -36,6 +36,14 @@ export function* visitLive(
   order: "ascending" | "descending" = "ascending",
 ): Task<void> {
   let { lo, hi } = interval;
+  if (interval.point) {
+    // The hash table finds one key several times as fast as a search.
+    const slot = index.slotOf(lo);
+    budget.left--;
+    if (slot >= 0 && index.locate(slot, atRevision)) onLive(slot);
+    if (budget.spent) yield;
+    return;
+  }
   for (;;) {
     let last: string | undefined;
     const visitor = (slot: number): boolean => {

@@ -2,6 +2,7 @@
 
 import { describe, expect, test, vi } from "vitest";
 import { bytes, StoreFixture, text, whole } from "../testing/store-fixture.js";
+import { KeyIndex } from "./key-index.js";
 import type { RangeRequest } from "./range.js";
 
 function rangeRequest(key: string, rangeEnd: string, revision = 0): RangeRequest {
@@ -38,6 +39,17 @@ describe("a get of one key", () => {
     }
     expect(new Set(seen)).toEqual(new Set(["a 1", "a 0", "b 1", "b 0", "c 0", "compacted", "futureRev"]));
   });
+});
+
+test("the gets of a large transaction search nothing, and allocate only their records", () => {
+  const store = new StoreFixture();
+  store.put("a", "1");
+  const searches = vi.spyOn(KeyIndex.prototype, "visit");
+  const get = (key) => ({ request: { kind: "requestRange", value: { key: bytes(key) } } });
+  const { responses } = store.apply({ txn: { success: [..."aaaaaaaaab"].map(get) } });
+  expect(searches).not.toHaveBeenCalled();
+  searches.mockRestore();
+  expect(responses.map(({ kvs }) => kvs.buffer.byteLength)).toEqual([...Array(9).fill(14), 0]);
 });
 
 describe("ranges in slices", () => {
