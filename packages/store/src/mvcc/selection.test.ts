@@ -79,3 +79,9 @@ test.each([1, 2])("order %i by value holds few values, in buffers that it gives 
   // In ascending order, no value after the first cut is copied.
   if (sortOrder === 1) expect(taken).toHaveBeenCalledTimes(2);
 });
+
+test("a late key takes the last place, and a late equal one does not", () => {
+  const late = new StoreFixture();
+  for (let at = 0; at < 300; at++) late.put(keyOf(at), { 0: "a", 1: "b", 2: "d", 298: "c", 299: "c" }[at] ?? "z");
+  expect(late.keys("k", "l", { sortTarget: 4, sortOrder: 1, limit: 3 })).toBe("k0000,k0001,k0298 count 300 more");
+});
