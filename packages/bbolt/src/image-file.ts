@@ -1,9 +1,13 @@
 /** The bytes of a database image on disk, a few blocks of them in memory, as the image reader asks for them. */
 
+import { type ReadNow, ReadWindow } from "./read-window.js";
+
 /** What an image is read from. */
 export interface ReadableFile {
   /** The bytes at `offset`, fewer at the end of the file; the caller's. */
   read(offset: number, length: number): Promise<Uint8Array>;
+  /** If it is there, a complete file is read with it. Handing each page to another thread would cost more than reading it. */
+  readonly readNow?: ReadNow;
 }
 
 /** Bytes of a block. */
@@ -12,6 +16,7 @@ const blocksMax = 32;
 
 export class ImageFile {
   readonly #file: ReadableFile;
+  readonly #window: ReadWindow | undefined;
   /** What is in the file now. */
   #sizeBytes: number;
   #isWhole: boolean;
@@ -30,6 +35,7 @@ export class ImageFile {
     this.#file = file;
     this.#sizeBytes = sizeBytes ?? 0;
     this.#isWhole = sizeBytes !== undefined;
+    this.#window = this.#isWhole && file.readNow ? new ReadWindow(file.readNow.bind(file)) : undefined;
   }
 
   /** Bytes were written behind those that are in the file; they stay as they are. All but the last are whole blocks. */
@@ -53,10 +59,11 @@ export class ImageFile {
     this.#whenGrown();
   }
 
-  /** Undefined: call `load` and ask again. */
+  /** A view that is valid until the next call. Undefined: call `load` and ask again. */
   read(offset: number, wantedLength: number): Uint8Array | undefined {
     const length = this.#isWhole ? this.#available(offset, wantedLength) : wantedLength;
     if (length === 0) return new Uint8Array(0);
+    if (this.#window !== undefined) return this.#window.read(offset, length);
     const number = Math.floor(offset / blockBytes);
     const at = offset - number * blockBytes;
     if (at + length <= blockBytes) {

@@ -20,8 +20,8 @@ import {
 import type { Row } from "./image-writer.js";
 
 /**
- * Exactly `length` bytes at `offset`, or fewer at the end of the file; they must stay as they are. Undefined when they
- * must be loaded first.
+ * Exactly `length` bytes at `offset`, or fewer at the end of the file; they must stay as they are until the next call. Undefined
+ * when they must be loaded first.
  */
 export type ImageBytes = (offset: number, length: number) => Uint8Array | undefined;
 
@@ -74,15 +74,17 @@ export class ImageReader {
   *rows(bucket: string): Generator<Row | undefined> {
     const root = yield* this.#findBucket(bucket);
     if (root === undefined) return;
-    let last: Uint8Array | undefined;
-    for (const row of root instanceof Uint8Array ? leafElements(root, 0) : this.#elements(root, 0)) {
-      if (row === undefined) {
+    const order = new KeyOrder(`bucket ${bucket}`);
+    for (const leaf of root instanceof Uint8Array ? [new Page(root, 0)] : this.#leaves(root)) {
+      if (leaf === undefined) {
         yield undefined;
         continue;
       }
-      checkOrder(`bucket ${bucket}`, last, row.key);
-      last = row.key;
-      if (!row.isBucket) yield [row.key, row.value];
+      for (let at = 0; at < leaf.count; at++) {
+        const key = order.next(leaf, at);
+        const value = leaf.value(at);
+        if (!leaf.isBucket(at)) yield [key, value];
+      }
     }
   }
 
@@ -93,37 +95,50 @@ export class ImageReader {
       else if (decoder.decode(element.key) === bucket) {
         if (element.value.length < bucketHeaderSize) throw new ImageFormatError(`bucket ${bucket}: header is cut off`);
         const root = numberAt(element.value, 0);
-        return root === 0 ? element.value.slice(bucketHeaderSize) : root;
+        return root === 0 ? new Uint8Array(element.value.subarray(bucketHeaderSize)) : root;
       }
     }
     return undefined;
   }
 
   /** At the root. */
-  *#buckets(): Generator<Element | undefined> {
-    let last: Uint8Array | undefined;
-    for (const element of this.#elements(this.meta.rootPage, 0)) {
-      if (element !== undefined) {
-        checkOrder("the root", last, element.key);
-        last = element.key;
+  *#buckets(): Generator<{ readonly key: Uint8Array; readonly value: Uint8Array } | undefined> {
+    const order = new KeyOrder("the root");
+    for (const leaf of this.#leaves(this.meta.rootPage)) {
+      if (leaf === undefined) {
+        yield undefined;
+        continue;
       }
-      if (element === undefined || element.isBucket) yield element;
+      for (let at = 0; at < leaf.count; at++) {
+        const element = { key: order.next(leaf, at), value: leaf.value(at) };
+        if (leaf.isBucket(at)) yield element;
+      }
     }
   }
 
   /**
-   * Whoever takes them must check their order. A page that is in a tree twice shows then, because each has an element:
-   * pages that name each other could keep a reader busy for good.
+   * Whoever takes them must check the order of their keys. A page that is in a tree twice shows then, because each has an
+   * element: pages that name each other could keep a reader busy for good.
    */
-  *#elements(pageId: number, depth: number): Generator<Element | undefined> {
-    const page = yield* this.#page(pageId);
-    if (depth > 0 && uint16At(page, 10) === 0) throw new ImageFormatError(`page ${pageId} is empty`);
-    const flags = uint16At(page, 8);
-    if (flags === pageFlag.leaf) yield* leafElements(page, pageId);
-    else if (flags === pageFlag.branch) {
-      if (depth === depthMax) throw new ImageFormatError(`page ${pageId}: the tree is too deep`);
-      for (const child of [...branchChildren(page, pageId)]) yield* this.#elements(child, depth + 1);
-    } else throw new ImageFormatError(`page ${pageId}: flags ${flags} are neither a leaf's nor a branch's`);
+  *#leaves(root: number): Generator<Page | undefined> {
+    /** For each level, the pages that are left to read, the next one last. */
+    const levels = [[root]];
+    while (levels.length > 0) {
+      const depth = levels.length - 1;
+      const id = levels[depth]?.pop();
+      if (id === undefined) {
+        levels.pop();
+        continue;
+      }
+      const bytes = yield* this.#page(id);
+      if (depth > 0 && uint16At(bytes, 10) === 0) throw new ImageFormatError(`page ${id} is empty`);
+      const flags = uint16At(bytes, 8);
+      if (flags === pageFlag.leaf) yield new Page(bytes, id);
+      else if (flags === pageFlag.branch) {
+        if (depth === depthMax) throw new ImageFormatError(`page ${id}: the tree is too deep`);
+        levels.push(new Page(bytes, id).children().reverse());
+      } else throw new ImageFormatError(`page ${id}: flags ${flags} are neither a leaf's nor a branch's`);
+    }
   }
 
   *#page(id: number): ReadTask<Uint8Array> {
@@ -133,7 +148,7 @@ export class ImageReader {
     if (header.length < pageHeaderSize || numberAt(header, 0) !== id) {
       throw new ImageFormatError(`page ${id}: bad header`);
     }
-    const span = new DataView(header.buffer, header.byteOffset).getUint32(12, true) + 1;
+    const span = uint32At(header, 12) + 1;
     if (id + span > highWater) throw new ImageFormatError(`page ${id}: overflow reaches beyond the database`);
     if (span * pageSize > spanBytesMax) throw new ImageFormatError(`page ${id}: overflow of ${span} pages`);
     const page = yield* wanted(this.#read, id * pageSize, span * pageSize);
@@ -142,10 +157,70 @@ export class ImageReader {
   }
 }
 
-interface Element {
-  readonly isBucket: boolean;
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
+/** A view of a leaf or a branch. */
+class Page {
+  readonly count: number;
+  readonly #bytes: Uint8Array;
+  readonly #id: number;
+
+  constructor(bytes: Uint8Array, id: number) {
+    this.count = uint16At(bytes, 10);
+    if (elementAt(this.count) > bytes.length)
+      throw new ImageFormatError(`page ${id}: ${this.count} elements do not fit`);
+    this.#bytes = bytes;
+    this.#id = id;
+  }
+
+  children(): number[] {
+    return Array.from({ length: this.count }, (_, position) => numberAt(this.#bytes, elementAt(position) + 8));
+  }
+
+  isBucket(position: number): boolean {
+    return (this.#field(position, 0) & bucketElementFlag) !== 0;
+  }
+
+  key(position: number): Uint8Array {
+    return this.#slice(elementAt(position) + this.#field(position, 4), this.#field(position, 8));
+  }
+
+  value(position: number): Uint8Array {
+    const start = elementAt(position) + this.#field(position, 4) + this.#field(position, 8);
+    return this.#slice(start, this.#field(position, 12));
+  }
+
+  #field(position: number, offset: number): number {
+    return uint32At(this.#bytes, elementAt(position) + offset);
+  }
+
+  #slice(at: number, length: number): Uint8Array {
+    if (at + length > this.#bytes.length)
+      throw new ImageFormatError(`page ${this.#id}: an element reaches beyond the page`);
+    return this.#bytes.subarray(at, at + length);
+  }
+}
+
+function elementAt(position: number): number {
+  return pageHeaderSize + position * elementSize;
+}
+
+/** Checks that the keys of a tree ascend. */
+class KeyOrder {
+  readonly #where: string;
+  #last: Uint8Array | undefined;
+
+  constructor(where: string) {
+    this.#where = where;
+  }
+
+  /** Returns the key. */
+  next(leaf: Page, position: number): Uint8Array {
+    const key = leaf.key(position);
+    if (this.#last !== undefined && compareBytes(this.#last, key) >= 0)
+      throw new ImageFormatError(`${this.#where}: keys are not in order`);
+    // The next page may be read into the memory of this one.
+    this.#last = position === leaf.count - 1 ? new Uint8Array(key) : key;
+    return key;
+  }
 }
 
 function* wanted(read: ImageBytes, offset: number, length: number): ReadTask<Uint8Array> {
@@ -180,46 +255,15 @@ function* newestMeta(read: ImageBytes): ReadTask<Meta> {
   return newest;
 }
 
-function checkOrder(where: string, last: Uint8Array | undefined, key: Uint8Array): void {
-  if (last === undefined || compareBytes(last, key) < 0) return;
-  throw new ImageFormatError(`${where}: keys are not in order`);
-}
-
 function uint16At(bytes: Uint8Array, at: number): number {
   return (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8);
 }
 
+function uint32At(bytes: Uint8Array, at: number): number {
+  return (uint16At(bytes, at) | (uint16At(bytes, at + 2) << 16)) >>> 0;
+}
+
+/** Exact up to 2^53, and rounded above. */
 function numberAt(bytes: Uint8Array, at: number): number {
-  return Number(new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(at, true));
-}
-
-function checkedElements(page: Uint8Array, id: number): { readonly view: DataView; readonly count: number } {
-  const count = uint16At(page, 10);
-  if (pageHeaderSize + count * elementSize > page.length)
-    throw new ImageFormatError(`page ${id}: ${count} elements do not fit`);
-  return { view: new DataView(page.buffer, page.byteOffset, page.length), count };
-}
-
-function slice(page: Uint8Array, id: number, at: number, length: number): Uint8Array {
-  if (at + length > page.length) throw new ImageFormatError(`page ${id}: an element reaches beyond the page`);
-  return page.subarray(at, at + length);
-}
-
-function* leafElements(page: Uint8Array, id: number): Generator<Element> {
-  const { view, count } = checkedElements(page, id);
-  for (let i = 0; i < count; i++) {
-    const at = pageHeaderSize + i * elementSize;
-    const keyAt = at + view.getUint32(at + 4, true);
-    const keySize = view.getUint32(at + 8, true);
-    yield {
-      isBucket: (view.getUint32(at, true) & bucketElementFlag) !== 0,
-      key: slice(page, id, keyAt, keySize),
-      value: slice(page, id, keyAt + keySize, view.getUint32(at + 12, true)),
-    };
-  }
-}
-
-function* branchChildren(page: Uint8Array, id: number): Generator<number> {
-  const { view, count } = checkedElements(page, id);
-  for (let i = 0; i < count; i++) yield Number(view.getBigUint64(pageHeaderSize + i * elementSize + 8, true));
+  return uint32At(bytes, at) + uint32At(bytes, at + 4) * 2 ** 32;
 }
