@@ -21,7 +21,9 @@ export interface KeyHash extends HashBounds {
 /** Source: etcd server/storage/mvcc/hash.go, key_index.go keep. */
 export async function hashOf(backup: OpenChain, { revision, compactRevision }: HashBounds): Promise<number> {
   const kept = await keptRecords(backup, { revision, compactRevision });
-  const hasher = new KeyValueHasher(crc32c, { revision, compactRevision }, (key, main) => kept.get(key) === main);
+  const isKept = (record: Uint8Array, main: number): boolean =>
+    kept.get(latin1FromBytes(decodeKeyValue(record).key)) === main;
+  const hasher = new KeyValueHasher(crc32c, { revision, compactRevision }, isKept);
   await backup.eachRecord(revision, ({ main, sub, isTombstone, value }) => {
     hasher.write(main, sub, isTombstone, value);
     return undefined;

@@ -3,7 +3,7 @@ import { StoreFixture } from "@etcd-ts/store/testing";
 import { expect, test } from "vitest";
 import { Checkpointer, checkpointLimits } from "../storage/checkpoint/checkpointer.js";
 import { DatabaseDamagedError } from "../storage/checksums/damage.js";
-import { checkRows } from "./check-rows.js";
+import { checkedIndex, checkUsersAndRoles } from "./check-rows.js";
 import { member, memberEnv, ownMetadata, writeFile } from "./testing/memory-member.js";
 
 function storeWith(keys) {
@@ -15,12 +15,12 @@ function storeWith(keys) {
   return store;
 }
 
-test.each(["authUsers", "authRoles"])("a row of %s that cannot be decoded is damage", async (table) => {
+test.each(["authUsers", "authRoles"])("a row of %s that cannot be decoded is damage", (table) => {
   const { backend } = storeWith("");
   backend.put(table, bytes("a"), bytes("\x0a\x01a"));
-  await checkRows(memberEnv(), member, backend, ownMetadata);
+  checkUsersAndRoles(backend);
   backend.put(table, bytes("b"), bytes("\xff"));
-  await expect(checkRows(memberEnv(), member, backend, ownMetadata)).rejects.toThrow(`"${table}" cannot be decoded`);
+  expect(() => checkUsersAndRoles(backend)).toThrow(`"${table}" cannot be decoded`);
 });
 
 test("a key that differs from the index checkpoint is damage", async () => {
@@ -33,8 +33,18 @@ test("a key that differs from the index checkpoint is damage", async () => {
   );
   for (const key of "abc") store.put(key, "value");
   await checkpointer.stop();
-  await checkRows(env, member, backend, ownMetadata);
+  await checkedIndex(env, member, backend, ownMetadata);
   const other = storeWith("axc").backend;
   backend.scanRecords = other.scanRecords.bind(other);
-  await expect(checkRows(env, member, backend, ownMetadata)).rejects.toThrow(DatabaseDamagedError);
+  await expect(checkedIndex(env, member, backend, ownMetadata)).rejects.toThrow(DatabaseDamagedError);
+});
+
+test("a row that contradicts the one before it is damage", async () => {
+  const { backend } = storeWith("ab");
+  expect((await checkedIndex(memberEnv(), member, backend, ownMetadata)).index.liveCount).toBe(2);
+  // This row creates "a" a second time.
+  backend.putRecord(4, 0, false, storeWith("xya").backend.getRecord(4, 0));
+  const checking = checkedIndex(memberEnv(), member, backend, ownMetadata);
+  await expect(checking).rejects.toThrow(DatabaseDamagedError);
+  await expect(checking).rejects.toThrow("the row of revision 4.0 does not continue revision 2.0");
 });

@@ -5,7 +5,7 @@
 
 import { compareBytes } from "@etcd-ts/api";
 import { decodeMetadata } from "@etcd-ts/api/etcdserverpb";
-import { type Member as ClusterMember, RestoringIndex } from "@etcd-ts/store";
+import type { Member as ClusterMember } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Database } from "../database.js";
@@ -14,6 +14,7 @@ import type { Live, MemberState } from "../member/member-parts.js";
 import { loadRecordedDatabase, type RecordedDatabase } from "../quarantine/data-state-keeper.js";
 import { linkDatabase } from "../storage/backend/database-link.js";
 import { readOwner, writeOwner } from "../storage/backend/owner.js";
+import { bulkIndex } from "../storage/bulk-index.js";
 import type { CheckpointFacts } from "../storage/checkpoint/checkpointer.js";
 import { loadCheckpoint } from "../storage/checkpoint/load-checkpoint.js";
 import { describeRecordedDamage } from "../storage/data-record.js";
@@ -87,7 +88,7 @@ async function open(
     const recorded = await loadRecordedDatabase(env, found.directory);
     const loaded = await loadCheckpoint(env, memberDirectory, live.backend, readOwner(live.database));
     const { backend } = live;
-    const rows = loaded?.rows ?? new RestoringIndex();
+    const rows = loaded?.rows ?? bulkIndex(env, given.memoryLimitBytes);
     const state = restoreState(env, given, { ...options, backend, rows });
     const { membership } = state;
     refuseNewerData(live.backend, membership);

@@ -6,7 +6,7 @@
 
 import { limits } from "@etcd-ts/api";
 import { decodeMetadata } from "@etcd-ts/api/etcdserverpb";
-import type { Membership } from "@etcd-ts/store";
+import type { Membership, RestoringIndex } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
@@ -21,7 +21,7 @@ import { checkUnused, hasGoDatabase, importGoDatabase } from "../storage/snapsho
 import { listSegments, readLog, segmentsFrom } from "../storage/wal/log-reader.js";
 import { Wal } from "../storage/wal/wal.js";
 import { applyEntry } from "./apply-entry.js";
-import { checkRows } from "./check-rows.js";
+import { checkedIndex, checkUsersAndRoles } from "./check-rows.js";
 import { databaseFacts } from "./database-facts.js";
 import { describeFile, type FoundDatabase, liveDirectory } from "./find-database.js";
 import { type DatabaseFacts, findMatchingRecord } from "./matching-snapshot-record.js";
@@ -40,6 +40,8 @@ export interface StoppedMember {
   readonly ignoresLog?: boolean;
   /** Applies the log in memory, under a shared lock. Otherwise a database of data format 2 is brought up to date. */
   readonly isReadOnly?: boolean;
+  /** The complete index, from a caller that has just read and checked all rows of our database. */
+  readonly rows?: RestoringIndex | undefined;
   /** Changes the state before the image is made. It is not called when the log is ignored. */
   readonly prepare?: (backend: BufferedBackend, state: MemberState, memberId: bigint) => void;
 }
@@ -76,7 +78,7 @@ export function withStoppedMember<Result>(
 /** Rejects as `withStoppedMember` unless a member can start on the data. The directory is ours, and is only read. */
 export function checkStoppedMember(
   env: OfflineEnv,
-  member: Pick<StoppedMember, "config" | "ignoresLog">,
+  member: Pick<StoppedMember, "config" | "ignoresLog" | "rows">,
 ): Promise<void> {
   return withState(env, { ...member, scratchDirectory: "", isReadOnly: true }, async () => {});
 }
@@ -89,7 +91,7 @@ type UseOfState<Result> = (
 
 async function withState<Result>(
   env: OfflineEnv,
-  { config, scratchDirectory, ignoresLog = false, isReadOnly = false }: StoppedMember,
+  { config, scratchDirectory, ignoresLog = false, isReadOnly = false, rows }: StoppedMember,
   use: UseOfState<Result>,
 ): Promise<Result> {
   const { disk } = env;
@@ -104,7 +106,7 @@ async function withState<Result>(
     const isOutdated = scratchDirectory !== "" && (await isImportOutdated(env, directories));
     const isOurs = (await liveDirectory(disk, memberDirectory)) !== undefined && !isOutdated;
     return await (isOurs
-      ? withOurDatabase(env, config, { ...directories, isReadOnly }, use)
+      ? withOurDatabase(env, config, { ...directories, isReadOnly, rows }, use)
       : withGoDatabase(env, config, { ...directories, scratchDirectory }, use));
   } catch (error) {
     throw explainWalError(error);
@@ -142,7 +144,12 @@ async function withGoDatabase<Result>(
 async function withOurDatabase<Result>(
   env: OfflineEnv,
   config: MemberConfig,
-  { memberDirectory, walDirectory, isReadOnly }: Directories & { readonly isReadOnly: boolean },
+  {
+    memberDirectory,
+    walDirectory,
+    isReadOnly,
+    rows,
+  }: Directories & Pick<StoppedMember, "rows"> & { readonly isReadOnly: boolean },
   use: UseOfState<Result>,
 ): Promise<Result> {
   const lock = await (isReadOnly
@@ -156,7 +163,7 @@ async function withOurDatabase<Result>(
     const database = await (isReadOnly
       ? env.openDatabase(directory, { mustExist: true, isReadOnly })
       : openUnconverted(env, memberDirectory, directory));
-    return await withDatabase(env, config, { database, description: describeFile(directory), walDirectory }, use);
+    return await withDatabase(env, config, { database, description: describeFile(directory), walDirectory, rows }, use);
   } finally {
     await lock.release();
   }
@@ -165,7 +172,9 @@ async function withOurDatabase<Result>(
 async function withDatabase<Result>(
   env: OfflineEnv,
   config: MemberConfig,
-  found: Pick<FoundDatabase, "database" | "description"> & Pick<Directories, "walDirectory">,
+  found: Pick<FoundDatabase, "database" | "description"> &
+    Pick<Directories, "walDirectory"> &
+    Pick<StoppedMember, "rows">,
   use: UseOfState<Result>,
 ): Promise<Result> {
   const { database, walDirectory } = found;
@@ -179,8 +188,9 @@ async function withDatabase<Result>(
     onFailure: () => undefined,
   });
   try {
-    await checkRows(env, `${config.dataDir}/member`, backend, readOwner(database));
-    const state = restoreState(env, config, { backend, assigned: undefined });
+    checkUsersAndRoles(backend);
+    const rows = found.rows ?? (await checkedIndex(env, `${config.dataDir}/member`, backend, readOwner(database)));
+    const state = restoreState(env, config, { backend, assigned: undefined, rows });
     refuseNewerData(backend, state.membership);
     const facts = databaseFacts(found, backend, state.membership);
     let memberId: bigint | undefined;

@@ -2,13 +2,11 @@
  * Hashes over the bucket `key`, by which members compare their data. Source: server/storage/mvcc/hash.go.
  */
 
-import { latin1FromBytes } from "@etcd-ts/api";
 import type { Backend } from "../backend.js";
 import type { Budget, Task } from "../budget.js";
-import { recordKey } from "../records/record.js";
 import type { KeyIndex } from "./key-index.js";
 import type { RangeRefusal, ReadBounds } from "./range.js";
-import { tombstoneKeySize, writeRevisionKey } from "./revision-key.js";
+import { revisionKeySize, tombstoneKeySize, writeRevisionKey } from "./revision-key.js";
 import { RowCheck } from "./row-check.js";
 
 /** CRC-32C of `bytes`, continued from the finished value `crc` (0 to start). */
@@ -29,14 +27,15 @@ export class KeyValueHasher {
   readonly #compactRevision: number;
   readonly #revision: number;
   /** Whether a row at or below the compact revision counts; undefined = all do. */
-  readonly #isKept: ((key: string, main: number, sub: number) => boolean) | undefined;
+  readonly #isKept: ((record: Uint8Array, main: number, sub: number) => boolean) | undefined;
   readonly #keyBytes = new Uint8Array(tombstoneKeySize);
+  readonly #putKeyBytes = this.#keyBytes.subarray(0, revisionKeySize);
   #crc: number;
 
   constructor(
     crc32c: Crc32c,
     bounds: { readonly compactRevision: number; readonly revision: number },
-    isKept: ((key: string, main: number, sub: number) => boolean) | undefined,
+    isKept: ((record: Uint8Array, main: number, sub: number) => boolean) | undefined,
   ) {
     this.#crc32c = crc32c;
     this.#compactRevision = bounds.compactRevision;
@@ -48,14 +47,11 @@ export class KeyValueHasher {
   write(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
     if (main > this.#revision) return;
     if (main <= this.#compactRevision) {
-      if (this.#isKept !== undefined && !this.#isKept(latin1FromBytes(recordKey(value)), main, sub)) return;
+      if (this.#isKept !== undefined && !this.#isKept(value, main, sub)) return;
       if (main === this.#compactRevision && tombstone) return;
     }
-    const length = writeRevisionKey(this.#keyBytes, main, sub, tombstone);
-    this.#crc = this.#crc32c(
-      this.#crc,
-      length === tombstoneKeySize ? this.#keyBytes : this.#keyBytes.subarray(0, length),
-    );
+    writeRevisionKey(this.#keyBytes, main, sub, tombstone);
+    this.#crc = this.#crc32c(this.#crc, tombstone ? this.#keyBytes : this.#putKeyBytes);
     this.#crc = this.#crc32c(this.#crc, value);
   }
 
@@ -100,7 +96,7 @@ export function* hashRowsTask(
   budget: Budget,
 ): Task<KeyValueHash> {
   const check = new RowCheck(backend, index, () => compactRevision);
-  const isKept = (_key: string, main: number, sub: number): boolean =>
+  const isKept = (_record: Uint8Array, main: number, sub: number): boolean =>
     check.slot >= 0 && index.isKept(check.slot, main, sub, keepsAny ? hashRevision : compactRevision);
   const bounds = { compactRevision, revision: hashRevision };
   const hasher = new KeyValueHasher(crc32c, bounds, keepsAny || isCompacting ? isKept : undefined);

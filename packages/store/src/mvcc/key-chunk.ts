@@ -10,6 +10,7 @@
 import { assert, emptyBytes, latin1FromBytes } from "@etcd-ts/api";
 import { copyBytes } from "../records/copy-bytes.js";
 import { columnChunk, columnMain, columnOffset, columnVersion, rowOf, type SlotRows } from "./slot-rows.js";
+import type { UnsortedKeys } from "./unsorted-keys.js";
 
 /** When a new key shortens the prefix, all suffixes grow by that much. This limit bounds that growth. */
 const prefixLengthMax = 256;
@@ -218,6 +219,22 @@ export class KeyChunk {
       offset = end;
     }
     assert(offset === bytes.length, "a saved chunk holds only its keys");
+  }
+
+  /** Fills an empty chunk with the keys of `slots`, which ascend. */
+  loadSorted(keys: UnsortedKeys, slots: Uint32Array): void {
+    const first = slots[0] as number;
+    const prefixLength = keys.sharedLength(first, slots.at(-1) as number, 0, prefixLengthMax);
+    const bytes = new Uint8Array(
+      slots.reduce((size, slot) => size + entrySize(keys.length(slot) - prefixLength), prefixLength),
+    );
+    let end = copyBytes(keys.bytes, keys.start(first), keys.start(first) + prefixLength, bytes, 0);
+    for (const slot of slots) {
+      end = writeLength(bytes, end, keys.length(slot) - prefixLength);
+      end = copyBytes(keys.bytes, keys.start(slot) + prefixLength, keys.start(slot + 1), bytes, end);
+    }
+    let next = 0;
+    this.load(bytes, prefixLength, slots.length, () => slots[next++] as number);
   }
 
   #setArrays(bytes: Uint8Array, entries: Uint32Array): void {

@@ -59,7 +59,7 @@ export type DeadRowVisitor = (main: number, sub: number, tombstone: boolean) => 
 /** Gets a row of the slot's key. */
 type RowVisitor = (slot: number, main: number, sub: number, tombstone: boolean) => void;
 
-/** What an index consists of. Only the index itself and its checkpoint use them. */
+/** What an index consists of. Only the index itself, its checkpoint and what builds it use them. */
 export interface IndexParts {
   readonly rows: SlotRows;
   readonly keys: KeySet;
@@ -116,6 +116,11 @@ export class KeyIndex {
   /** The slot of `key`, or −1. It stays the same until a compaction removes the key. */
   slotOf(key: string): number {
     return this.#keys.slotOf(key);
+  }
+
+  /** The slot of a key that has the same 32-bit hash as key[start, end), or −1. It may also be −1 for a key that is there. */
+  slotByHash(key: Uint8Array, start: number, end: number): number {
+    return this.#keys.slotByHash(key, start, end);
   }
 
   /** The key that has the slot, as a new string. */

@@ -1,13 +1,15 @@
 /**
  * The keys of the index: in order, as a sorted array of chunks, and by hash.
  *
- * Invariants: every key is in exactly one chunk; chunks are not empty, and ascend.
+ * Invariants: every key is in exactly one chunk; chunks are not empty, and ascend. Between `postponeSort` and `sort` there
+ * are no chunks yet.
  */
 
 import { assert } from "@etcd-ts/api";
 import { KeyChunk } from "./key-chunk.js";
 import { columnChunk, columnMain, columnOffset, columnVersion, rowOf, type SlotRows } from "./slot-rows.js";
 import { continueHash, finishHash, hashOf, hashStart, type KeySource, SlotTable } from "./slot-table.js";
+import { UnsortedKeys } from "./unsorted-keys.js";
 
 /** A chunk with more bytes of keys is split, so that laying it out anew stays cheap. */
 const chunkBytesMax = 64 * 1024;
@@ -37,6 +39,7 @@ export class KeySet implements KeySource {
   /** The last key that was not found. It is usually inserted next. */
   #missingKey = "";
   #missingHash = hashOf("");
+  #unsorted: UnsortedKeys | undefined;
 
   constructor(rows: SlotRows, chunkKeysMax: number) {
     this.#rows = rows;
@@ -57,6 +60,8 @@ export class KeySet implements KeySource {
 
   /** The slot's key has a new revision; `liveChange` is −1 if that deleted it and 1 if it brought it back. */
   changed(slot: number, main: number, liveChange: number): void {
+    // A chunk counts its keys when it gets them.
+    if (this.#unsorted !== undefined) return;
     const chunk = this.chunkOf(slot);
     chunk.live += liveChange;
     this.#liveCount += liveChange;
@@ -84,6 +89,11 @@ export class KeySet implements KeySource {
     return slot;
   }
 
+  /** The slot of a key that has the same 32-bit hash as key[start, end), or −1. */
+  slotByHash(key: Uint8Array, start: number, end: number): number {
+    return this.#table.firstWith(finishHash(continueHash(hashStart, key, start, end)));
+  }
+
   keyOf(slot: number): string {
     return this.chunkOf(slot).keyAtOffset(this.#rows.get(slot, columnOffset));
   }
@@ -93,6 +103,7 @@ export class KeySet implements KeySource {
   }
 
   hasKey(slot: number, key: string): boolean {
+    if (this.#unsorted !== undefined) return this.#unsorted.hasKey(slot, key);
     const page = this.#rows.page(slot);
     const row = rowOf(slot);
     const chunk = this.#chunkById[page[row + columnChunk] as number] as KeyChunk;
@@ -107,6 +118,7 @@ export class KeySet implements KeySource {
   }
 
   search(key: string): number {
+    this.sort();
     if (this.#chunkCount === 0) return -1;
     const chunk = this.chunk(this.chunkIndexOf(key));
     const at = chunk.lowerBound(key);
@@ -131,6 +143,13 @@ export class KeySet implements KeySource {
 
   /** Adds a key that is not there. The revision of its slot is set. */
   insert(key: string, slot: number): void {
+    if (this.#unsorted?.count !== slot || !this.#unsorted.add(key)) this.#insertInOrder(key, slot);
+    this.#table.add(key === this.#missingKey ? this.#missingHash : hashOf(key), slot);
+    this.#size++;
+  }
+
+  #insertInOrder(key: string, slot: number): void {
+    this.sort();
     if (this.#chunkCount === 0) this.#addChunk(0);
     let chunkAt = this.chunkIndexOf(key);
     let chunk = this.chunk(chunkAt);
@@ -144,9 +163,33 @@ export class KeySet implements KeySource {
     }
     chunk.insert(keyAt, key, slot);
     if (keyAt === 0) this.#setBound(chunkAt);
-    this.#table.add(key === this.#missingKey ? this.#missingHash : hashOf(key), slot);
-    this.#size++;
     if (this.#rows.get(slot, columnVersion) !== 0) this.#liveCount++;
+  }
+
+  /**
+   * Makes an empty set collect its keys without ordering them, until `sort` or until they take `bytesMax`. Meanwhile only
+   * `insert`, `slotOf` and `changed` may be called.
+   */
+  postponeSort(bytesMax: number): void {
+    assert(this.#size === 0, "only an empty set postpones its sort");
+    this.#unsorted = new UnsortedKeys(bytesMax);
+  }
+
+  /** Puts the keys that were collected into chunks, which have room for more. Does nothing if there are none. */
+  sort(): void {
+    const keys = this.#unsorted;
+    if (keys === undefined) return;
+    this.#unsorted = undefined;
+    const slots = keys.sortedSlots();
+    const keysMax = Math.ceil((this.#chunkKeysMax * 3) / 4);
+    for (let lo = 0, hi = 0; lo < slots.length; lo = hi) {
+      const end = Math.min(slots.length, lo + keysMax);
+      for (let bytes = 0; hi < end && bytes < chunkBytesMax; ) bytes += keys.length(slots[hi++] as number);
+      const chunk = this.#addChunk(this.#chunkCount);
+      chunk.loadSorted(keys, slots.subarray(lo, hi));
+      this.#setBound(this.#chunkCount - 1);
+      this.#liveCount += chunk.live;
+    }
   }
 
   /** Removes a deleted key. */

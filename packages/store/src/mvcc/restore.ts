@@ -7,6 +7,7 @@ import type { Backend } from "../backend.js";
 import type { Budget, Task } from "../budget.js";
 import { decodeRecord, type StoredRecord } from "../records/record.js";
 import { finishedCompactKey, scheduledCompactKey } from "./compactor.js";
+import { indexPieces } from "./index-image.js";
 import { KeyIndex } from "./key-index.js";
 import { decodeRevisionKey } from "./revision-key.js";
 import { damage } from "./row-check.js";
@@ -40,6 +41,15 @@ export class RestoringIndex {
   constructor(index: KeyIndex = new KeyIndex(), newestMain = 0) {
     this.index = index;
     this.#newestMain = newestMain;
+  }
+
+  /**
+   * An empty one that sorts its keys in one step, when it is finished or when they take `bytesMax`. That is quicker, but the step
+   * is long, and the index cannot be read before it.
+   */
+  static sortingLast(bytesMax: number, index: KeyIndex = new KeyIndex()): RestoringIndex {
+    KeyIndex.partsOf(index).keys.postponeSort(bytesMax);
+    return new RestoringIndex(index);
   }
 
   /** Key → lease of every live key that has one; a new map. */
@@ -81,8 +91,14 @@ export class RestoringIndex {
   /** To be called once, after the last row. */
   *finishTask(budget: Budget): Task<true> {
     if (budget.spent) yield;
+    KeyIndex.partsOf(this.index).keys.sort();
     this.#isComplete = true;
     return true;
+  }
+
+  /** The complete index as the base of a checkpoint at `revision`. */
+  pieces(revision: number, pieceBytes: number): Iterable<Uint8Array> {
+    return indexPieces(this.index, revision, pieceBytes);
   }
 }
 

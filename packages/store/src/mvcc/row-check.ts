@@ -45,12 +45,16 @@ export class RowCheck {
   add(main: number, sub: number, tombstone: boolean, record: Uint8Array): void {
     if (!isHeadOf(record, main, tombstone)) throw rowDamage(this.#backend, main, sub, unexpected);
     const index = this.#index;
-    const slot = index.slotOf(latin1FromBytes(record, head.keyStart, head.keyEnd));
+    // A revision belongs to one key, and its hash tells a wrong key as surely as a checksum does. Reading the key's bytes
+    // would miss the CPU caches several times for each row.
+    const hashed = index.slotByHash(record, head.keyStart, head.keyEnd);
+    const isExpected = hashed >= 0 && index.contains(hashed, main, sub);
+    const slot = isExpected ? hashed : index.slotOf(latin1FromBytes(record, head.keyStart, head.keyEnd));
     const compactRevision = this.#compactRevision();
     this.slot = slot;
     if (main <= compactRevision) {
       if (slot >= 0 && index.isKept(slot, main, sub, compactRevision)) this.#keptRows++;
-    } else if (slot < 0 || !index.contains(slot, main, sub)) {
+    } else if (!isExpected && (slot < 0 || !index.contains(slot, main, sub))) {
       throw rowDamage(this.#backend, main, sub, unexpected);
     }
   }

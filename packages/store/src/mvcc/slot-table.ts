@@ -70,6 +70,18 @@ export class SlotTable {
     return this.#leftOut[number] === 0 ? -1 : this.#keys.search(key);
   }
 
+  /** The first slot whose key has this hash, or −1. */
+  firstWith(hash: number): number {
+    const shard = this.#shards[hash >>> placeBits] as Int32Array;
+    let at = placeOf(hash, shard);
+    for (let probes = this.#probesMax; probes > 0 && shard[at + 1] !== free; probes--) {
+      if (shard[at] === hash && shard[at + 1] !== gone) return (shard[at + 1] as number) - 1;
+      at += pairLength;
+      if (at === shard.length) at = 0;
+    }
+    return -1;
+  }
+
   /** Adds a key that is not there. */
   add(hash: number, slot: number): void {
     const number = hash >>> placeBits;

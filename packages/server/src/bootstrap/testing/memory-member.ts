@@ -47,6 +47,7 @@ export function memberEnv({ forgets = () => false } = {}) {
   return {
     ...{ disk, openDatabase, opened, clock: new FakeClock(), digest: nodeDigest, logger: new FakeLogger() },
     random: { bytes: (length) => new Uint8Array(length) },
+    process: {},
     network: { post: () => Promise.reject(new Error("connection refused")) },
   };
 }

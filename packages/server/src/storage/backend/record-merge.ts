@@ -25,6 +25,7 @@ export class RecordMerge {
 
   /** Visits those before (main, order); false when the visitor ended the scan. */
   visitBefore(main: number, order: number, visit: RecordVisitor): boolean {
+    if (this.#cursors.length === 0) return true;
     for (let next = this.#next(main, order); next !== undefined; next = this.#next(main, order)) {
       const { generation, lane, position } = next;
       const value = generation.valueAt(lane, position);
@@ -39,7 +40,7 @@ export class RecordMerge {
 
   /** Called when all before (main, order) are visited: whether the buffer has that record, or its deletion. */
   has(main: number, order: number): boolean {
-    return this.#cursors.some((cursor) => isAt(cursor, main, order));
+    return this.#cursors.length > 0 && this.#cursors.some((cursor) => isAt(cursor, main, order));
   }
 
   #next(main: number, order: number): Cursor | undefined {
