@@ -168,6 +168,8 @@ export interface Leaves {
   scan(table: number, lo: Uint8Array, visit: LeafVisitor): void;
   /** The bytes may be anything. Undefined unless they are an intact leaf, whose rows are valid until the next call. */
   check(stored: Uint8Array): Leaf | undefined;
+  /** Makes leaves of a batch of puts whose keys ascend, on the caller's thread. The views are valid during the call. */
+  pack(batch: Batch, visit: (firstKey: Uint8Array, stored: Uint8Array) => void): void;
 }
 
 /** The smallest key that sorts after `key`. */

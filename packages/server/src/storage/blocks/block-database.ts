@@ -38,7 +38,7 @@ import { TreeCache } from "./block-cache.js";
 import { BlockFetcher } from "./block-fetcher.js";
 import type { BlockCommitOptions, BlockMap, ReadTransaction } from "./block-map.js";
 import { type BlockSource, readBlock } from "./block-source.js";
-import { checkLeaf } from "./copied-leaves.js";
+import { checkLeaf, packLeaves } from "./copied-leaves.js";
 import { portableLz4 } from "./lz4.js";
 import { RetiredBlocks } from "./retired-blocks.js";
 import { blocksTable, dataBytes, decodeRoot, emptyRoot, type Root, rootKey, rootTable } from "./root.js";
@@ -96,6 +96,7 @@ export class BlockDatabase implements RowStore, DatabaseIntegrity {
   readonly leaves: Leaves = {
     scan: (table, lo, visit) => this.#read(() => this.#reader.scanLeaves(table, lo, visit)),
     check: (stored) => checkLeaf(stored, this.#source.codec),
+    pack: (batch, visit) => packLeaves(batch, this.#source.codec, this.#options.limits, visit),
   };
   readonly #retired = new RetiredBlocks();
   readonly #store: BlockMap;

@@ -35,6 +35,10 @@ export interface Entry {
   readonly checksum: number;
 }
 
+export function newRow(key: Uint8Array, value: Uint8Array, { crc32c }: Codec): Entry {
+  return { key, value, checksum: crc32c(crc32c(0, key), value) | 0 };
+}
+
 /** The entries of a branch from `start` up to `end`. */
 export interface Children {
   readonly branch: Block;

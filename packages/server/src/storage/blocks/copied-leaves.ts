@@ -1,8 +1,10 @@
 /** Leaves on their way from one database to another. Both ends check every row against its checksum. */
 
-import type { Leaf } from "../../database.js";
-import { Block, blockKind, type Codec, type Entry, encodeBlock } from "./block.js";
+import type { Batch, Leaf } from "../../database.js";
+import { viewOperations } from "../backend/batch.js";
+import { Block, blockKind, type Codec, type Entry, encodeBlock, newRow } from "./block.js";
 import { BlockBuffer } from "./block-buffer.js";
+import { type BlockLimits, blockLimits, TreeBuilder } from "./tree-builder.js";
 
 /** LZ4 cannot shrink anything further. */
 const compressionMax = 256;
@@ -20,6 +22,22 @@ export function leafToCopy(stored: Block, rows: readonly Entry[], codec: Codec):
   if (rows.length === stored.count && stored.isWellFormed()) return { stored: stored.bytes, rows };
   const plain = encodeBlock(blockKind.leaf, rows, (size) => rewritten.take(size));
   return { stored: (stored.isPlain ? plain : (plain.compress(codec) ?? plain)).bytes, rows };
+}
+
+/** See `Leaves.pack`. They are the leaves of a tree of these rows. */
+export function packLeaves(
+  batch: Batch,
+  codec: Codec,
+  limits: BlockLimits | undefined,
+  visit: (firstKey: Uint8Array, stored: Uint8Array) => void,
+): void {
+  const builder = new TreeBuilder(codec, limits ?? blockLimits, (bytes) => {
+    const block = new Block(bytes);
+    if (!block.isBranch) visit(block.key(0), bytes);
+    return 0;
+  });
+  viewOperations(batch, (_table, key, value) => builder.addRow(newRow(key, value as Uint8Array, codec)));
+  builder.finish();
 }
 
 /** See `Leaves.check`. */

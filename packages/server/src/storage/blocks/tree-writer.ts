@@ -8,7 +8,7 @@ import type { Batch } from "../../database.js";
 import { BatchWriter, batchSize } from "../backend/batch.js";
 import { roomForDeletions } from "../backend/commit-room.js";
 import { TableDigest } from "../checksums/table-digest.js";
-import { Block } from "./block.js";
+import { Block, newRow } from "./block.js";
 import { type BlockSource, readBlock } from "./block-source.js";
 import { Changes } from "./changes.js";
 import { isDeleted, type Reference } from "./reference.js";
@@ -236,13 +236,12 @@ class TreeUpdate {
 
   #addChanges(lo: number, hi: number): void {
     const { changes, builder, source } = this.#parts;
-    const { crc32c } = source.codec;
     for (let change = lo; change < hi; change++) {
       const value = changes.value(change);
       if (value === undefined) continue;
       const key = changes.key(change);
       if (changes.isLeaf(change)) builder.addLeaf(new Block(value));
-      else builder.addRow({ key, value, checksum: crc32c(crc32c(0, key), value) | 0 });
+      else builder.addRow(newRow(key, value, source.codec));
     }
   }
 

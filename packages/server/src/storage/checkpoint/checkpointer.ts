@@ -69,6 +69,16 @@ const freeBytesMin = 16 << 20;
 const stopMsMax = 5000;
 const pollMs = 5;
 
+export function isWorthCheckpoint(limits: CheckpointLimits, revisionCount: number, dataBytes: number): boolean {
+  return revisionCount >= limits.revisionsMin || dataBytes >= limits.dataBytesMin;
+}
+
+/** A checkpoint holds no claim (disk-space.ts): it waits for commits, so a commit cannot wait for its removal. */
+export function checkSpace(disk: Env["disk"], directory: string): void {
+  const freeBytes = disk.freeBytes?.(directory) ?? freeBytesMin;
+  if (freeBytes < freeBytesMin) throw new Error(`only ${freeBytes} bytes are free on the disk of ${directory}`);
+}
+
 /** A checkpoint on disk. */
 export interface CheckpointFacts {
   readonly identity: number;
@@ -192,8 +202,7 @@ export class Checkpointer {
 
   #wantsCheckpoint(): boolean {
     const { mvcc, backend, isUsable } = this.#ports;
-    const { revisionsMin, dataBytesMin } = this.#limits;
-    const isLarge = mvcc.revisionCount >= revisionsMin || backend().dataBytes() >= dataBytesMin;
+    const isLarge = isWorthCheckpoint(this.#limits, mvcc.revisionCount, backend().dataBytes());
     return isLarge && isUsable() && this.#options.env.clock.now() >= this.#retryAt;
   }
 
@@ -270,7 +279,7 @@ export class Checkpointer {
     this.#appendedAt = this.#options.env.clock.now();
     this.#appendedPutBytes = mvcc.counts.putBytes;
     await backend().whenDurable(index);
-    this.#checkSpace();
+    checkSpace(this.#options.env.disk, this.#directory);
     const isNewFile = current.changes === undefined;
     current.changes ??= await this.#create(changesName(changes.fromRevision), current);
     await current.changes.append([changes.fromRevision, changes.toRevision, index], changes.bytes);
@@ -331,7 +340,7 @@ export class Checkpointer {
     let syncedBytes = 0;
     let compactionSeenAt: number | undefined;
     for (const piece of mvcc.indexPieces(revision, this.#limits.pieceBytes)) {
-      this.#checkSpace();
+      checkSpace(this.#options.env.disk, this.#directory);
       await file.append([baseFrame.piece, 0, 0], piece);
       if (file.offset - syncedBytes >= syncBytes) {
         await file.sync();
@@ -351,12 +360,6 @@ export class Checkpointer {
     this.#checkBase(current);
     await file.append([baseFrame.end, index, 0]);
     await file.sync();
-  }
-
-  /** A checkpoint holds no claim (disk-space.ts): it waits for commits, so a commit cannot wait for its removal. */
-  #checkSpace(): void {
-    const freeBytes = this.#options.env.disk.freeBytes?.(this.#directory) ?? freeBytesMin;
-    if (freeBytes < freeBytesMin) throw new Error(`only ${freeBytes} bytes are free on the disk of ${this.#directory}`);
   }
 
   /** Throws when the base is not worth finishing. A stop does not wait for it if there is an older one. */

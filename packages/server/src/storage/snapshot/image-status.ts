@@ -1,12 +1,20 @@
 /** What `etcdutl snapshot status` and `hashkv` say of an image. Source: etcd etcdutl/snapshot/v3_snapshot.go Status. */
 
-import { decodeUtf8, latin1FromBytes } from "@etcd-ts/api";
+import { assert, decodeUtf8, latin1FromBytes } from "@etcd-ts/api";
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import type { ImageReader, Row } from "@etcd-ts/bbolt";
-import { type LeaseAttachments, MemoryBackend, Mvcc } from "@etcd-ts/store";
+import {
+  Budget,
+  type LeaseAttachments,
+  MemoryBackend,
+  Mvcc,
+  type RecordVisitor,
+  RestoringIndex,
+  runToEnd,
+} from "@etcd-ts/store";
 import { isTombstoneKey, readMain, readSub } from "@etcd-ts/store/rows";
 import type { Digest } from "../../env.js";
-import { type LoadableImage, openImage } from "./import-image.js";
+import { eachImageRow, type LoadableImage, openImage } from "./import-image.js";
 
 export interface ImageStatus {
   /** CRC-32C of everything in it. */
@@ -56,18 +64,38 @@ export async function imageHashKv(
   revision: number,
 ): Promise<ImageHash | "compacted" | "futureRev"> {
   const reader = await openImage(image);
-  const backend = new MemoryBackend();
-  await eachRow(image, reader, "key", (key, value) => {
-    backend.putRecord(readMain(key), readSub(key), isTombstoneKey(key), value);
-  });
+  const backend = new OneRecordBackend();
+  const rows = RestoringIndex.sortingLast(Number.POSITIVE_INFINITY);
+  await eachRow(image, reader, "key", (key, value) =>
+    rows.add(readMain(key), readSub(key), isTombstoneKey(key), value),
+  );
   await eachRow(image, reader, "meta", (key, value) => backend.put("meta", key.slice(), value));
   const mvcc = new Mvcc({ backend, leases: noLeases, crc32c: digest.crc32c });
-  mvcc.restore();
+  runToEnd(mvcc.replaceTask(backend, new Budget(Number.POSITIVE_INFINITY), undefined, rows));
   const read = mvcc.startHash(revision);
-  for (let result = read.step(sliceUnits); ; result = read.step(sliceUnits)) if (result !== undefined) return result;
+  let result: ReturnType<typeof read.step>;
+  await eachRow(image, reader, "key", (key, value) => {
+    backend.next = [key, value];
+    // A row takes at least one unit.
+    while (result === undefined && backend.next !== undefined) result = read.step(1);
+  });
+  while (result === undefined) result = read.step(Number.POSITIVE_INFINITY);
+  return result;
 }
 
-const sliceUnits = 1_000_000;
+/** Hands a reader in slices one record at a time, so that an image need not fit into memory. */
+class OneRecordBackend extends MemoryBackend {
+  /** A scan takes it. One that finds none is at the end. */
+  next: Row | undefined;
+
+  override scanRecords(_loMain: number, _loSub: number, hiMain: number, visit: RecordVisitor): void {
+    const row = this.next;
+    this.next = undefined;
+    if (row === undefined || readMain(row[0]) >= hiMain) return;
+    const goesOn = visit(readMain(row[0]), readSub(row[0]), isTombstoneKey(row[0]), row[1]);
+    assert(!goesOn, "a slice ends after its record");
+  }
+}
 
 /** Leases do not count in this hash. */
 export const noLeases: LeaseAttachments = { leaseOf: () => 0n, attach: () => true, detach: () => {} };
@@ -82,14 +110,11 @@ export async function bucketNamesOf(image: LoadableImage, reader: ImageReader): 
 }
 
 /** The rows of a bucket, in order; views that are valid during the call. */
-export async function eachRow(
+export function eachRow(
   image: LoadableImage,
   reader: ImageReader,
   bucket: string,
   visit: (...row: Row) => void,
 ): Promise<void> {
-  for (const row of reader.rows(bucket)) {
-    if (row === undefined) await image.load();
-    else visit(...row);
-  }
+  return eachImageRow(image, reader, [bucket], (_bucket, key, value) => void visit(key, value));
 }

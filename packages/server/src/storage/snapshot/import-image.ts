@@ -4,7 +4,7 @@
  */
 
 import { assert, bytesFromLatin1, compareBytes, emptyBytes } from "@etcd-ts/api";
-import { ImageFormatError, ImageReader, type Row } from "@etcd-ts/bbolt";
+import { ImageFormatError, ImageReader } from "@etcd-ts/bbolt";
 import { type BucketName, bucketNames, type RestoringIndex } from "@etcd-ts/store";
 import {
   isTombstoneKey,
@@ -18,7 +18,7 @@ import {
 import { type Database, tableNames } from "../../database.js";
 import type { Clock, Digest } from "../../env.js";
 import { Slices, unitSlices, whenDone } from "../../scheduler/slices.js";
-import { BatchWriter } from "../backend/batch.js";
+import { BatchWriter, leafFlag } from "../backend/batch.js";
 import { BufferPool } from "../backend/buffer-pool.js";
 import { encodeLongRow, overflowTable } from "../backend/long-rows.js";
 import { checkLeaf } from "../blocks/copied-leaves.js";
@@ -41,12 +41,16 @@ export interface ImportOptions {
   readonly rows?: RestoringIndex | undefined;
   /** While the disk is busy with one transaction, the next may grow to this size, so that slow syncs are few. */
   readonly commitBytesMax?: number | undefined;
+  /** While a commit takes longer than gathering the next, this thread compresses rows too. It must have no other work. */
+  readonly sharesCompression?: boolean;
   /** Called now and then; throws to give up. */
   readonly checkpoint?: () => void;
 }
 
 /** A transaction has at least this size, unless it is the last. */
 const commitBytes = 4 << 20;
+/** So many bytes of rows are compressed at a time. */
+const packedBytes = 768 << 10;
 /** Rows between two looks at the clock. */
 const rowsPerLook = 64;
 const keyTable = tableNames.indexOf("key");
@@ -118,10 +122,13 @@ async function finishIndex({ rows, clock }: Pick<ImportOptions, "rows" | "clock"
   );
 }
 
-/** As `importImage`, of rows that lie elsewhere: `eachRow` waits for the promises that its visitor returns. */
+/** A source of rows waits for the promise that this returns. The views are valid during the call. */
+export type RowSink = (bucket: BucketName, key: Uint8Array, value: Uint8Array) => Promise<void> | undefined;
+
+/** As `importImage`, of rows that lie elsewhere. */
 export async function importRows(
-  options: Pick<ImportOptions, "digest" | "database">,
-  eachRow: (add: (...row: readonly [BucketName, ...Row]) => Promise<void> | undefined) => Promise<void>,
+  options: Pick<ImportOptions, "digest" | "database" | "commitBytesMax" | "sharesCompression">,
+  eachRow: (add: RowSink) => Promise<void>,
 ): Promise<void> {
   const importer = new Importer(options);
   try {
@@ -138,21 +145,33 @@ export async function importRows(
 async function addRows(reader: ImageReader, importer: Importer, options: ImportOptions): Promise<void> {
   const { clock, image, checkpoint } = options;
   const slices = new Slices(clock);
+  const pause = async (): Promise<void> => {
+    if (importer.isFull) await importer.commit();
+    if (!slices.isOver) return;
+    await slices.next();
+    checkpoint?.();
+  };
   let rows = 0;
-  for (const bucket of bucketNames) {
+  await eachImageRow(image, reader, bucketNames, (bucket, key, value) => {
+    importer.add(bucket, key, value);
+    return importer.isFull || (++rows % rowsPerLook === 0 && slices.isOver) ? pause() : undefined;
+  });
+  await importer.commit();
+}
+
+/** The rows of the buckets, in order. Rejects with `ImageFormatError`. */
+export async function eachImageRow<Name extends string>(
+  image: LoadableImage,
+  reader: ImageReader,
+  buckets: readonly Name[],
+  visit: (bucket: Name, key: Uint8Array, value: Uint8Array) => Promise<void> | undefined,
+): Promise<void> {
+  for (const bucket of buckets) {
     for (const row of reader.rows(bucket)) {
-      if (row === undefined) {
-        await image.load();
-        continue;
-      }
-      importer.add(bucket, ...row);
-      if (importer.isFull) await importer.commit();
-      if (++rows % rowsPerLook !== 0 || !slices.isOver) continue;
-      await slices.next();
-      checkpoint?.();
+      const waiting = row === undefined ? image.load() : visit(bucket, row[0], row[1]);
+      if (waiting !== undefined) await waiting;
     }
   }
-  await importer.commit();
 }
 
 export async function openImage(image: LoadableImage): Promise<ImageReader> {
@@ -168,8 +187,11 @@ class Importer {
   readonly #database: Database;
   readonly #rows: RestoringIndex | undefined;
   readonly #commitBytesMax: number;
-  readonly #pool = new BufferPool<Uint8Array>(16);
+  readonly #pool = new BufferPool<Uint8Array>(20);
   #writer = new BatchWriter();
+  /** Rows of `key` that follow those of `#writer`, and go into it as leaves. */
+  #unpacked: BatchWriter | undefined;
+  readonly #packs: boolean;
   #isCommitting = false;
   #index = 0;
   /** The last key of the leaves so far. */
@@ -177,11 +199,18 @@ class Importer {
   /** The commit under way; what it rejects with is met by who waits for it. */
   #committing: Promise<unknown> = Promise.resolve();
 
-  constructor({ digest, database, rows, commitBytesMax = 0 }: Omit<ImportOptions, "clock" | "image">) {
+  constructor({
+    digest,
+    database,
+    rows,
+    commitBytesMax = 0,
+    sharesCompression,
+  }: Omit<ImportOptions, "clock" | "image">) {
     this.#commitBytesMax = Math.max(commitBytes, commitBytesMax);
     this.#digest = digest;
     this.#database = database;
     this.#rows = rows;
+    this.#packs = sharesCompression === true && database.leaves !== undefined;
   }
 
   get index(): number {
@@ -193,17 +222,31 @@ class Importer {
   }
 
   add(bucket: BucketName, key: Uint8Array, value: Uint8Array): void {
+    if (bucket === "key") return this.#addRecord(key, value);
     const table = tableNames.indexOf(bucket);
     assert(table >= 0, "buckets have tables");
-    if (bucket === "key") {
-      checkRevisionKey(key);
-      this.#addToIndex(key, value);
-    }
     if (bucket === "meta" && isConsistentIndex(key)) this.#index = storedIndex(value);
     if (key.length === 0) throw new ImageFormatError(`bucket ${bucket}: a key is empty`);
     if (key.length > this.#database.keySizeMax) {
       this.#writer.add(overflowTable, ...encodeLongRow(this.#digest, table, key, value));
     } else this.#writer.add(table, key, value);
+  }
+
+  #addRecord(key: Uint8Array, value: Uint8Array): void {
+    checkRevisionKey(key);
+    this.#addToIndex(key, value);
+    const isAhead = this.#isCommitting && this.#writer.size >= commitBytes;
+    if (isAhead && this.#packs) this.#unpacked ??= new BatchWriter(this.#pool);
+    (this.#unpacked ?? this.#writer).add(keyTable, key, value);
+    if (this.#unpacked !== undefined && this.#unpacked.size >= packedBytes) this.#pack();
+  }
+
+  #pack(): void {
+    const rows = this.#unpacked;
+    if (rows === undefined) return;
+    this.#unpacked = undefined;
+    this.#database.leaves?.pack(rows.upTo(rows.place), (key, leaf) => this.#writer.add(keyTable | leafFlag, key, leaf));
+    rows.release();
   }
 
   /** Takes what a peer has sent as the next leaf of the bucket `key`. Returns the uncompressed size of its rows. */
@@ -239,6 +282,7 @@ class Importer {
 
   /** Begins to write what was added, once what was before is durable: the next batch is filled meanwhile. */
   async commit(): Promise<void> {
+    this.#pack();
     await this.#committing;
     const writer = this.#writer;
     if (writer.operations === 0) return;

@@ -16,13 +16,14 @@ import {
   Repository,
   type RepositoryOptions,
 } from "@etcd-ts/backup";
-import { ImageFile } from "@etcd-ts/bbolt";
+import { shownUrl } from "@etcd-ts/cli";
 import { type Entry, EntryType } from "@etcd-ts/raft";
 import {
   type Member as ClusterMember,
   confStateOf,
   encodeRevisionKey,
   memberIdText,
+  type RestoringIndex,
   stringifyConfState,
   stringifyMember,
 } from "@etcd-ts/store";
@@ -30,17 +31,22 @@ import { readMain, writeUint64 } from "@etcd-ts/store/rows";
 import { BootstrapError } from "../../config/bootstrap-error.js";
 import { checkedInitialCluster, type NewCluster, newCluster } from "../../config/initial-cluster.js";
 import { type Database, tableNames } from "../../database.js";
-import type { DiskFile, Env } from "../../env.js";
+import type { Env } from "../../env.js";
+import { deferred } from "../../scheduler/slices.js";
 import { BatchWriter } from "../backend/batch.js";
 import { nextDatabase, switchDatabase } from "../backend/directory.js";
 import { writeOwner } from "../backend/owner.js";
+import { bulkIndex } from "../bulk-index.js";
+import { type IndexedDatabase, writeCheckpoint } from "../checkpoint/write-checkpoint.js";
 import { restoredSource, unconfirmedRecord, writeDataRecord } from "../data-record.js";
 import { foundingTerm } from "../founding-term.js";
 import { type PendingRestore, writePendingRestore } from "../pending-restore.js";
 import { revisionAbove } from "../revision-jump.js";
 import { newLogMetadata } from "../wal/metadata.js";
 import { Wal } from "../wal/wal.js";
-import { importImage, importRows } from "./import-image.js";
+import { importRows, type RowSink } from "./import-image.js";
+import { InvalidRowError, ReadBack } from "./read-back.js";
+import { SnapshotFile } from "./snapshot-file.js";
 
 export interface RestoreOptions {
   /** A snapshot, or a directory of backups. */
@@ -72,9 +78,10 @@ export interface RestoreOptions {
   readonly founding?: { readonly fingerprint: string; readonly highestRevision: number } | undefined;
 }
 
-const digestBytes = 32;
-const sectorBytes = 512;
-const hashedPieceBytes = 1 << 20;
+/** After so many bytes of rows, earlier ones are read back, and the event loop learns whether their commit has ended. */
+const stepBytes = 256 << 10;
+/** Larger commits take fewer syncs, but more CPU time, because their bytes leave its caches. */
+const commitBytesMax = 8 << 20;
 const confChangeAddNode = 0;
 
 /** What a restore has brought back. */
@@ -85,6 +92,8 @@ export interface Restored {
   readonly bumpRevision: number;
   /** Undefined when the source is a snapshot. */
   readonly backup: FoundRestorePoint | undefined;
+  /** The complete index of the new database, made of the rows that were read back from it. */
+  readonly rows: RestoringIndex;
 }
 
 type RestoreEnv = Omit<Env, "network">;
@@ -105,13 +114,14 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
   const source = await openSource(env, options);
   try {
     const member = `${dataDir}/member`;
+    const hadDataDir = await disk.exists(dataDir);
     await disk.makeDirectory(member);
     const directory = await nextDatabase(disk, member);
     await disk.makeDirectory(directory);
     let hasCreatedLog = false;
     try {
       const metadata = newLogMetadata(env.random, { nodeId: cluster.self.id, clusterId: cluster.clusterId });
-      const { revision, bumpRevision, pending } = await fillDatabase(
+      const { revision, bumpRevision, pending, indexed } = await fillDatabase(
         env,
         directory,
         source,
@@ -124,13 +134,16 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
       hasCreatedLog = true;
       await fillLog(wal, cluster);
       await switchDatabase(disk, member, directory);
-      return { revision, bumpRevision, backup: source.backup };
+      await writeCheckpoint(env, member, indexed);
+      return { revision, bumpRevision, backup: source.backup, rows: indexed.rows };
     } catch (error) {
       await disk.remove(member);
       // Another process may have put a log there since the check above.
       if (options.walDir !== undefined && (hasCreatedLog || !(await Wal.exists(disk, options.walDir))))
         await Wal.remove(disk, options.walDir);
-      throw error;
+      if (!hadDataDir && (await disk.list(dataDir)).length === 0) await disk.remove(dataDir);
+      if (!(error instanceof InvalidRowError)) throw error;
+      throw new BootstrapError(`a member cannot start on the data in ${shownUrl(options.file)}: ${error.message}`);
     }
   } finally {
     await source.close();
@@ -145,16 +158,16 @@ interface Source {
   readonly backup?: FoundRestorePoint;
   /** The highest revision in the backups. */
   readonly highestRevision?: number | undefined;
-  fill(database: Database): Promise<unknown>;
+  eachRow(add: RowSink): Promise<void>;
   close(): Promise<void>;
 }
 
 async function openSource(env: RestoreEnv, options: RestoreOptions): Promise<Source> {
   const { file: path, revision, history, time, skipHashCheck } = options;
-  const { clock, digest, disk } = env;
+  const { digest, disk } = env;
   const sourceOf = (point: FoundRestorePoint, close: () => Promise<void>): Source => ({
     backup: point,
-    fill: (database) => importRows({ digest, database }, (add) => eachRow(point, add)),
+    eachRow: (add) => eachRow(point, add),
     close,
   });
   if (options.point !== undefined) return { ...sourceOf(options.point, async () => {}), ...options.founding };
@@ -177,8 +190,8 @@ async function openSource(env: RestoreEnv, options: RestoreOptions): Promise<Sou
   }
   const file = await disk.open(path, "read");
   try {
-    const image = new ImageFile(file, await checkedSize(env, file, skipHashCheck));
-    return { fill: (database) => importImage({ clock, digest, image, database }), close: () => file.close() };
+    const snapshot = await SnapshotFile.open(digest, file, { skipHashCheck });
+    return { eachRow: (add) => snapshot.eachRow(add), close: () => file.close() };
   } catch (error) {
     await file.close();
     throw error;
@@ -191,13 +204,17 @@ async function fillDatabase(
   source: Source,
   cluster: RestoredCluster,
   options: RestoreOptions,
-): Promise<Omit<Restored, "backup"> & { readonly pending: PendingRestore }> {
+): Promise<
+  Omit<Restored, "backup" | "rows"> & { readonly pending: PendingRestore; readonly indexed: IndexedDatabase }
+> {
   const database = await env.openDatabase(directory);
   try {
-    await source.fill(database);
+    const readBack = await copyRows(env, source, database);
+    const { rows } = readBack;
     await writeOwner(database, cluster.metadata);
-    database.refresh();
-    const revision = latestRevision(database);
+    readBack.readAll();
+    // A compaction may have removed the last revision's record.
+    const revision = Math.max(1, rows.newestMain, compactionIn(database, "scheduledCompactRev"));
     const highest = Math.max(revision, source.highestRevision ?? 0);
     const bumpRevision = bumpOf(options, cluster, revisionAbove(highest, [env.clock.wallTime()]) - revision);
     const pending = {
@@ -207,10 +224,36 @@ async function fillDatabase(
       ...{ revision: revision + bumpRevision, highestRevision: highest, isExact: options.bumpRevision !== "start" },
     };
     await rewrite(database, cluster, bumpRevision > 0 ? revision + bumpRevision : undefined);
-    return { revision, bumpRevision, pending };
+    readBack.finish();
+    const compactedRevision = compactionIn(database, "finishedCompactRev");
+    const indexed = {
+      ...{ rows, revision: Math.max(revision + bumpRevision, compactedRevision), compactedRevision },
+      ...{ appliedIndex: cluster.members.length, dataBytes: database.size().dataBytes ?? 0, owner: cluster.metadata },
+    };
+    return { revision, bumpRevision, pending, indexed };
   } finally {
     await database.close();
   }
+}
+
+/** Most of the rows have been read back when this resolves. */
+async function copyRows(env: RestoreEnv, source: Source, database: Database): Promise<ReadBack> {
+  const readBack = new ReadBack(database, bulkIndex(env));
+  let bytes = 0;
+  const step = async (committing: Promise<void> | undefined): Promise<void> => {
+    await committing;
+    await deferred(env.clock);
+    readBack.step(2 * bytes);
+    bytes = 0;
+  };
+  await importRows({ digest: env.digest, database, commitBytesMax, sharesCompression: true }, (add) =>
+    source.eachRow((bucket, key, value) => {
+      const committing = add(bucket, key, value);
+      bytes += key.length + value.length;
+      return bytes < stepBytes ? committing : step(committing);
+    }),
+  );
+  return readBack;
 }
 
 /** `byClock` is the bump that the clock gives now. Throws `BootstrapError`. */
@@ -229,25 +272,6 @@ function stateOf({ digest }: RestoreEnv, database: Database, bump: RestoreOption
   const compacted = database.get(metaTable, bytesFromLatin1("scheduledCompactRev"));
   const sum = digest.sha256(encodeUtf8(JSON.stringify([tables, compacted && readMain(compacted), bump])));
   return [...sum.subarray(0, 16)].map((byte) => byte.toString(16).padStart(2, "0")).join("");
-}
-
-/** Size of the image without the checksum behind it, which is checked unless that is to be skipped. */
-async function checkedSize(env: RestoreEnv, file: DiskFile, skipHashCheck: boolean): Promise<number> {
-  const size = await file.size();
-  const hasHash = size % sectorBytes === digestBytes;
-  if (!hasHash && !skipHashCheck) throw new BootstrapError("snapshot missing hash but --skip-hash-check=false");
-  const sizeBytes = hasHash ? size - digestBytes : size;
-  if (!hasHash || skipHashCheck) return sizeBytes;
-  const sum = env.digest.startSha256();
-  for (let at = 0; at < sizeBytes; at += hashedPieceBytes) {
-    sum.update(await file.read(at, Math.min(hashedPieceBytes, sizeBytes - at)));
-  }
-  const expected = await file.read(sizeBytes, digestBytes);
-  const got = sum.finish();
-  if (!got.every((byte, i) => byte === expected[i])) {
-    throw new BootstrapError(`expected sha256 [${expected.join(" ")}], got [${got.join(" ")}]`);
-  }
-  return sizeBytes;
 }
 
 /** Puts the new cluster's members, and where its log will stand, into the database. */
@@ -274,15 +298,10 @@ async function rewrite(database: Database, { members }: NewCluster, bumpedTo: nu
   await database.commit(batch.upTo(batch.place));
 }
 
-/** A compaction may have removed the last revision's record. */
-function latestRevision(database: Database): number {
-  const compacted = database.get(metaTable, bytesFromLatin1("scheduledCompactRev"));
-  let latest = compacted === undefined ? 1 : readMain(compacted);
-  database.scan(keyTable, emptyBytes, undefined, (key) => {
-    latest = Math.max(latest, readMain(key));
-    return true;
-  });
-  return latest;
+/** Of a row of `meta`; 0 if there is none. */
+function compactionIn(database: Database, key: "scheduledCompactRev" | "finishedCompactRev"): number {
+  const stored = database.get(metaTable, bytesFromLatin1(key));
+  return stored === undefined ? 0 : readMain(stored);
 }
 
 /** Closes the log. */
