@@ -10,7 +10,10 @@ type LimitedProcess = Env["process"] & { memoryLimits?(): { readonly totalBytes:
 const memoryShare = 1 / 16;
 
 /** Sorting its keys blocks the event loop, for about half a second for each million. */
-export function bulkIndex({ process }: { readonly process: LimitedProcess }, memoryLimitBytes?: number): RestoringIndex {
+export function bulkIndex(
+  { process }: { readonly process: LimitedProcess },
+  memoryLimitBytes?: number,
+): RestoringIndex {
   const totalBytes = memoryLimitBytes || (process.memoryLimits?.().totalBytes ?? Number.POSITIVE_INFINITY);
   return RestoringIndex.sortingLast(Math.floor(totalBytes * memoryShare));
 }

@@ -4,6 +4,7 @@
 
 import type { Backend } from "../backend.js";
 import type { Budget, Task } from "../budget.js";
+import { copyBytes } from "../records/copy-bytes.js";
 import type { KeyIndex } from "./key-index.js";
 import type { RangeRefusal, ReadBounds } from "./range.js";
 import { revisionKeySize, tombstoneKeySize, writeRevisionKey } from "./revision-key.js";
@@ -21,6 +22,8 @@ export interface KeyValueHash {
 
 const bucketName = Uint8Array.of(0x6b, 0x65, 0x79);
 
+const gatheredBytesMax = 4096;
+
 /** Hashes rows in revision order; which rows count is decided by the three arguments. */
 export class KeyValueHasher {
   readonly #crc32c: Crc32c;
@@ -30,6 +33,9 @@ export class KeyValueHasher {
   readonly #isKept: ((record: Uint8Array, main: number, sub: number) => boolean) | undefined;
   readonly #keyBytes = new Uint8Array(tombstoneKeySize);
   readonly #putKeyBytes = this.#keyBytes.subarray(0, revisionKeySize);
+  /** Small rows that follow those of `#crc`. A call of the CRC for each would cost more than their bytes. */
+  readonly #gathered = new Uint8Array(gatheredBytesMax);
+  #gatheredBytes = 0;
   #crc: number;
 
   constructor(
@@ -51,12 +57,24 @@ export class KeyValueHasher {
       if (main === this.#compactRevision && tombstone) return;
     }
     writeRevisionKey(this.#keyBytes, main, sub, tombstone);
-    this.#crc = this.#crc32c(this.#crc, tombstone ? this.#keyBytes : this.#putKeyBytes);
-    this.#crc = this.#crc32c(this.#crc, value);
+    this.#add(tombstone ? this.#keyBytes : this.#putKeyBytes);
+    this.#add(value);
   }
 
   get hash(): number {
+    this.#flush();
     return this.#crc;
+  }
+
+  #add(bytes: Uint8Array): void {
+    if (this.#gatheredBytes + bytes.length > gatheredBytesMax) this.#flush();
+    if (bytes.length > gatheredBytesMax) this.#crc = this.#crc32c(this.#crc, bytes);
+    else this.#gatheredBytes = copyBytes(bytes, 0, bytes.length, this.#gathered, this.#gatheredBytes);
+  }
+
+  #flush(): void {
+    this.#crc = this.#crc32c(this.#crc, this.#gathered.subarray(0, this.#gatheredBytes));
+    this.#gatheredBytes = 0;
   }
 }
 
