@@ -49,6 +49,8 @@ export type OpenMode = "read" | "write" | "append";
  */
 export interface DiskFile {
   read(offset: number, length: number): Promise<Uint8Array>;
+  /** Fills `target`, blocking the loop, and returns how many bytes that were: fewer at the end of the file. */
+  readNow?(offset: number, target: Uint8Array): number;
   /** Writes all of `bytes` at `offset`. The bytes must not change until the promise settles. */
   write(offset: number, bytes: readonly Uint8Array[]): Promise<void>;
   /**

@@ -19,7 +19,6 @@ import {
   imageStatus,
   isDamage,
   liveDirectory,
-  type MemberConfig,
   parseUrlList,
   recordedDamage,
   restoreSnapshot,
@@ -174,9 +173,14 @@ async function refuseOutvoted({ disk }: ToolEnv, dataDir: string | undefined): P
 }
 
 /** A snapshot's hash says that it is as it was saved, not that its rows make sense. Removes the directories if not. */
-async function checkRestored(env: ToolEnv, config: MemberConfig, file: string): Promise<void> {
+async function checkRestored(
+  env: ToolEnv,
+  member: Parameters<typeof checkStoppedMember>[1],
+  file: string,
+): Promise<void> {
+  const { config } = member;
   try {
-    await checkStoppedMember(env, { config });
+    await checkStoppedMember(env, member);
   } catch (error) {
     await env.disk.remove(`${config.dataDir}/member`);
     if (config.walDir !== undefined) await Wal.remove(env.disk, config.walDir);
@@ -260,9 +264,9 @@ async function restore(env: ToolEnv, { args, flags, io }: Invocation): Promise<v
     if (!isUrl && !(await env.disk.exists(path))) throw new Error(`open ${path}: no such file or directory`);
     return restoreSnapshot(env, { ...options, file: path }).finally(() => bar?.end());
   };
-  const { revision, backup, bumpRevision } = await withFile(env, file, flags, restoreFrom, [parentOf(dataDir)]);
+  const { revision, backup, bumpRevision, rows } = await withFile(env, file, flags, restoreFrom, [parentOf(dataDir)]);
   const restored = directoriesOf(dataDir, flags.string("wal-dir"));
-  await checkRestored(env, restored, file);
+  await checkRestored(env, { config: restored, rows }, file);
   if (flags.bool("for-go")) await convertToGo(env, restored);
   else if (backup !== undefined)
     await writeRestoredHistory(env.disk, `${dataDir}/member`, { ...backup, history: backup.history.id });

@@ -217,6 +217,15 @@ class NodeDiskFile implements DiskFile {
     return pieces.length === 1 ? (pieces[0] as Uint8Array) : concatBytes(pieces);
   }
 
+  readNow(offset: number, target: Uint8Array): number {
+    let done = 0;
+    attemptNow("read", this.#path, () => {
+      for (let count = -1; count !== 0 && done < target.length; done += count)
+        count = fs.readSync(this.#fd, target, done, target.length - done, offset + done);
+    });
+    return done;
+  }
+
   async write(offset: number, parts: readonly Uint8Array[]): Promise<void> {
     await this.#change("write", () => writeAll({ fd: this.#fd, offset, parts, needsSync: false }));
   }
