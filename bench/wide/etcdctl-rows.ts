@@ -91,7 +91,7 @@ const txn: Measure = (trial) =>
   });
 
 const listLeases: Measure = (trial) =>
-  perform(trial, onLeases("", 500, 1), async (member, { call: { count = 0 } }) => {
+  perform(trial, onLeases("", 30, 1), async (member, { call: { count = 0 } }) => {
     const [usage, output] = await etcdctl(trial, member)(["lease", "list"]);
     assert.equal(output.toString().match(/^[0-9a-f]{16}$/gm)?.length, count);
     return usage;

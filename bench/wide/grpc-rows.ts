@@ -26,7 +26,7 @@ function snapshot(data: DataName): Plan {
 }
 
 const compaction: Plan = (trial) => {
-  const { before = [] } = changing("values", "", 2000)(trial);
+  const { before = [] } = changing("values", "", 1000)(trial);
   return { role: "scratch", before: [...before, ...before], call: { op: "compact" } };
 };
 
@@ -64,7 +64,7 @@ const memberEntries: readonly Entry[] = [
   ["range in a writing transaction, Pods", reading("pods", "rangeInTxn", lists), { noMoreThan: "range, Pods" }],
   ["keys only, Pods", reading("pods", "keys", { calls: 20 })],
   ["keys only, JSON values", reading("values", "keys", lists)],
-  ["count", reading("values", "count", { calls: 20 })],
+  ["count", reading("values", "count", { calls: 10 })],
   ["first 10 by value, Pods", reading("pods", "byValue", lists), { cpu: 1.5 }],
   ["first 10 by value, JSON values", reading("values", "byValue"), { cpu: 1.5 }],
   ["newest 10", reading("values", "newest")],
@@ -88,14 +88,14 @@ const memberEntries: readonly Entry[] = [
   ["puts to 50 watchers", writing("values", "notify", 100, { watchers: 50 })],
   ["watched updates, Pods", changing("pods", "notify", 100)],
   ["create and cancel watchers", counting("createWatchers", 200, { data: "values", callers })],
-  ["lease grant", (trial) => counting("grant", 200, { lease: trial.lease, callers })(trial)],
-  ["lease keep-alive", onLeases("keepAlive", 100, 10)],
-  ["lease revoke", onLeases("revoke", 200, 1)],
-  ["lease list", onLeases("leases", 200, 1, { calls: 50 })],
+  ["lease grant", (trial) => counting("grant", 100, { lease: trial.lease, callers })(trial)],
+  ["lease keep-alive", onLeases("keepAlive", 20, 50)],
+  ["lease revoke", onLeases("revoke", 100, 1)],
+  ["lease list", onLeases("leases", 100, 1, { calls: 100 })],
   ["TimeToLive with keys", onLeasedKeys("timeToLive", 2000, { calls: 20 }), { cpu: 1 }],
   ["revoke of a lease with keys", revokeWithKeys],
-  ["lock among 4", repeating("lock", 20, { callers: 4 })],
-  ["election among 4", repeating("elect", 20, { callers: 4 })],
+  ["lock among 4", repeating("lock", 8, { callers: 4 })],
+  ["election among 4", repeating("elect", 8, { callers: 4 })],
   ["sign-in", as("app", repeating("authenticate", 1, { callers: 2 }))],
   ["gets of a user", as("app", (trial) => changing("values", "get", 100, { calls: 400 * trial.scale })(trial))],
   ["puts of a user on one lease", as("app", leasedPuts)],

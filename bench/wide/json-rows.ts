@@ -202,9 +202,9 @@ const entries: readonly (readonly [name: string, plan: Plan])[] = [
   ["put, JSON values", writing("values", "put", 150)],
   ["transactions of 100 puts", writing("values", "fill", 1000, { batch: 100 })],
   ["delete", changing("values", "delete", 150)],
-  ["lease grant", (trial) => counting("grant", 150, { lease: trial.lease, callers })(trial)],
-  ["lease keep-alive", onLeases("keepAlive", 50, 3)],
-  ["TimeToLive with keys", onLeasedKeys("timeToLive", 2000, { calls: 10 })],
+  ["lease grant", (trial) => counting("grant", 100, { lease: trial.lease, callers })(trial)],
+  ["lease keep-alive", onLeases("keepAlive", 15, 10)],
+  ["TimeToLive with keys", onLeasedKeys("timeToLive", 2000, { calls: 5 })],
 ];
 
 export const jsonRows: readonly Row[] = entries.map(([name, plan]) => ({

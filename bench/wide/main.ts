@@ -24,6 +24,7 @@ const { values: options } = parseArgs({
   options: {
     only: { type: "string", multiple: true, default: [] },
     runs: { type: "string", default: "1" },
+    "warm-ups": { type: "string", default: "0" },
     ours: { type: "string", default: repository },
     previous: { type: "string" },
     peer: { type: "string", default: join(repository, "tests/interop/bin") },
@@ -36,7 +37,7 @@ const { values: options } = parseArgs({
 
 const defaultRows = [grpcRows, jsonRows, sdkRows, proxyRows, etcdctlRows, etcdutlRows, defragmentRows].flat();
 /** The executions of a row that do not count, at each scale. A tool starts anew each time, so it gets none. */
-const warmUps: Readonly<Record<Scale, number>> = { 1: 3, 10: 1 };
+const warmUps: Readonly<Record<Scale, number>> = { 1: 3, 10: Number(options["warm-ups"]) };
 /** A program's start is short, so each run has several. */
 const startsPerRun = 3;
 
@@ -160,5 +161,6 @@ async function main(rows: readonly Row[], runs: number): Promise<void> {
 }
 
 if (!/^[1-9]\d*$/.test(options.runs)) throw new Error("--runs needs a whole number of at least 1");
+if (!/^\d+$/.test(options["warm-ups"])) throw new Error("--warm-ups needs a whole number");
 if (options.list) console.log([...defaultRows, ...downtimeRows].map(titleOf).join("\n"));
 else await main(selectedRows(), Number(options.runs));
