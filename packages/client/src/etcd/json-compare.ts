@@ -1,6 +1,6 @@
 /** Compares what a new document is read as with the whole value that the callback of `update` has returned. */
 
-import { type Draft, idOf } from "./json-edit.js";
+import type { Draft } from "./json-edit.js";
 import { type Path, tagOf } from "./json-value.js";
 import { digestOf, isSame, partAt, type Snapshot } from "./snapshot.js";
 
@@ -23,7 +23,7 @@ export function differences(
   path: Path = [],
 ): Difference[] {
   if (isSame(result, found)) return [];
-  const origin = draft.origins.get(idOf(path));
+  const origin = draft.originAt(path);
   const one = (kind: Difference["kind"]): Difference[] => [{ kind, path }];
   const isUnchanged = isSame(origin?.seen, result);
   const isAlike = found?.kind === result.kind && (result.kind === "object" || result.kind === "array");
@@ -34,7 +34,7 @@ export function differences(
   if (isUnchanged && typeof path.at(-1) === "string" && !(isAlike && hasFields && origin?.source))
     return one("unchanged");
   if (found === undefined || found.value === null) {
-    const parent = draft.origins.get(idOf(path.slice(0, -1)));
+    const parent = draft.originAt(path.slice(0, -1));
     const isKnown = found !== undefined || origin !== undefined || parent?.seen.unset.includes(String(path.at(-1)));
     return one(isKnown && result.value !== null && result.value !== "" ? "wrong" : "input");
   }
@@ -64,7 +64,7 @@ export function agrees(
 ): boolean {
   const [part, expected] = [partAt(found, path), reference && partAt(reference, path)];
   if (reference !== undefined && isSame(part, expected)) return true;
-  const before = draft.origins.get(idOf(path.slice(0, -1)))?.members.get(path.at(-1) ?? "")?.seen;
+  const before = draft.originAt(path.slice(0, -1))?.members.get(path.at(-1) ?? "")?.seen;
   const hasEffect = part === undefined || !isSame(part, before);
   if (reference === undefined) return hasEffect || kind === "normalized";
   // A default may be generated anew for each read.
@@ -73,7 +73,10 @@ export function agrees(
 
 /** Whether the items were only sorted, or duplicates removed. */
 function isRearranged(result: Snapshot, found: Snapshot): boolean {
-  const [given, read] = [[...result.members.values()].map(digestOf), [...found.members.values()].map(digestOf)];
+  const [given, read] = [
+    [...result.members.values()].map((item) => digestOf(item)),
+    [...found.members.values()].map((item) => digestOf(item)),
+  ];
   const setOf = (digests: string[]): string => JSON.stringify([...new Set(digests)].sort());
   return read.length <= given.length && given.some((digest, at) => digest !== read[at]) && setOf(given) === setOf(read);
 }

@@ -15,20 +15,20 @@ export function idFieldOf({ members }: Snapshot): string | undefined {
 }
 
 /** The fields whose values tell all items apart, beginning with the id. */
-function keysOf(all: readonly Snapshot[]): Field[] {
+function* keysOf(all: readonly Snapshot[]): Generator<Field, undefined> {
   const [first] = all;
-  if (first === undefined) return [];
-  return [...new Set([idFieldOf(first) ?? [], ...first.members.keys()].flat())].filter((key) => {
-    const values = all.map((item) => leafText(item.members.get(key)));
-    return !values.includes(undefined) && new Set(values).size === all.length;
-  });
+  if (first === undefined) return;
+  for (const key of new Set([idFieldOf(first) ?? [], ...first.members.keys()].flat())) {
+    const values = all.map((item) => leafText(item.part(key)));
+    if (!values.includes(undefined) && new Set(values).size === all.length) yield key;
+  }
 }
 
 /** Whether the items differ only in a number that is no id, so that a renumbered copy equals another item. */
 export function areOnlyNumbered(all: readonly Snapshot[]): boolean {
   const [key] = keysOf(all);
   if (key === undefined || idFields.includes(String(key))) return false;
-  const rests = new Set(all.map((item) => digestWithout(item, key)));
+  const rests = new Set(all.map((item) => digestOf(item, key)));
   return typeof all[0]?.members.get(key)?.form === "number" && rests.size < all.length;
 }
 
@@ -43,7 +43,8 @@ export function originalsOf(
   all: readonly Snapshot[],
   places: readonly Snapshot[] | undefined,
 ): (Snapshot | undefined)[] | undefined {
-  const [field, ...others] = keysOf(all);
+  const keys = keysOf(all);
+  const field = keys.next().value;
   if (field === undefined) {
     const canCompare = places !== undefined && changed.length * all.length <= comparisonsMax;
     const rivals = new Set(gone);
@@ -52,8 +53,8 @@ export function originalsOf(
     );
   }
   const pairedBy = (key: Field): (Snapshot | undefined)[] => {
-    const byValue = new Map(gone.map((item) => [leafText(item.members.get(key)), item]));
-    return changed.map((item) => byValue.get(leafText(item.members.get(key))));
+    const byValue = new Map(gone.map((item) => [leafText(item.part(key)), item]));
+    return changed.map((item) => byValue.get(leafText(item.part(key))));
   };
   const originals = pairedBy(field);
   const typeOf = (key: Field): string => typeof all[0]?.members.get(key)?.form;
@@ -66,13 +67,13 @@ export function originalsOf(
     if (!isName(field) || isName(key)) return true;
     return originals.some(Boolean) && new Set(rivals.filter(Boolean)).size === changed.length;
   };
-  if (!idFields.includes(String(field)) && others.some(contradicts)) return undefined;
+  if (!idFields.includes(String(field)) && [...keys].some(contradicts)) return undefined;
   const byRest = new Map<string, Snapshot | undefined>();
   for (const item of gone) {
-    const rest = digestWithout(item, field);
+    const rest = digestOf(item, field);
     byRest.set(rest, byRest.has(rest) ? undefined : item);
   }
-  const renamed = new Set(changed.map((item) => byRest.get(digestWithout(item, field))).filter(Boolean));
+  const renamed = new Set(changed.map((item) => byRest.get(digestOf(item, field))).filter(Boolean));
   const named = originals.filter((item, index) => item !== undefined && !isSame(item, changed[index]));
   return named.length > 0 && renamed.size >= named.length ? undefined : originals;
 }
@@ -119,8 +120,4 @@ export function haveSameNames(one: Snapshot, other: Snapshot): boolean {
 
 function sharedFields(one: Snapshot, other: Snapshot): Field[] {
   return [...one.members.keys()].filter((key) => isSame(one.members.get(key), other.members.get(key)));
-}
-
-function digestWithout(item: Snapshot, field: Field): string {
-  return digestOf({ ...item, members: new Map([...item.members].filter(([key]) => key !== field)) });
 }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { z } from "zod";
 import { toBytes, toText } from "../keys.js";
 import { nodeClock } from "../transport.js";
@@ -467,4 +467,38 @@ describe("stored data stays with its item", () => {
   ])("or the update is refused: %s, case %#", async (message, schema, stored, change) => {
     await expect(updated(json(schema), stored, change)).rejects.toThrow(message);
   });
+});
+
+describe("a long array", () => {
+  const stored = (length) => ({ n: 0, items: Array.from({ length }, (_, id) => ({ id, n: 0 })) });
+  const schema = json(z.object({ n, items: z.array(item) }));
+  const change = inPlace((value) => value.items[7].n++);
+
+  /** How often JSON was parsed or written. */
+  async function conversions(codec, document) {
+    const spies = [vi.spyOn(JSON, "parse"), vi.spyOn(JSON, "stringify")];
+    const written = await updated(codec, document, change);
+    const count = spies[0].mock.calls.length + spies[1].mock.calls.length;
+    for (const spy of spies) spy.mockRestore();
+    expect(written).toBe(document.replace(/("id": ?7,\s*"n": ?)0/, "$11"));
+    return count;
+  }
+
+  it.each([
+    ["under a schema", schema, (value) => JSON.stringify(value)],
+    ["with indentation", json(), (value) => JSON.stringify(value, null, 2)],
+    ["beside a field that the schema hides", schema, (value) => JSON.stringify({ ...value, owner: "ada" })],
+  ])("%s needs no conversion for an item that is left alone", async (_, codec, write) => {
+    expect(await conversions(codec, write(stored(1000)))).toBe(await conversions(codec, write(stored(10))));
+  });
+});
+
+it("equal objects that change places take their text along", async () => {
+  const swap = inPlace((value) => value.o.all.reverse());
+  expect(await updated(json(), '{"o":{"all":[{"n":1.0},{"n":1}]}}', swap)).toBe('{"o":{"all":[{"n":1},{"n":1.0}]}}');
+});
+
+it("a value that was read whole is still refused if the schema would read the change as another", async () => {
+  const change = inPlace((value) => value.t++);
+  await expect(updated(json(z.object({ t: ms })), '{"t":0}', change)).rejects.toThrow("would not be read as");
 });

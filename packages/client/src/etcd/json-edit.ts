@@ -3,10 +3,11 @@
  * callback has seen differently or not at all: unknown fields, transformed ones, and integers that a number rounds.
  */
 
-import { type Origin, Origins } from "./json-origins.js";
-import { roundedIntegers, type Source, sourceOf } from "./json-source.js";
+import type { ExactOrigin, Origin } from "./json-origin.js";
+import { Origins } from "./json-origins.js";
+import { type Member, roundedIntegers, type Source, sourceOf } from "./json-source.js";
 import { describePath, type Path, toJson } from "./json-value.js";
-import { isSame, type Snapshot, snapshotOf } from "./snapshot.js";
+import { isSame, type Snapshot } from "./snapshot.js";
 
 /** An edit beyond the callback's changes, which a schema may need in order to read them. */
 export interface Extra {
@@ -22,8 +23,8 @@ export interface Draft {
   readonly document: string;
   /** The extras that were possible, whether or not they were chosen. */
   readonly offered: readonly Extra[];
-  /** The origin of each part of the result that has one, by `idOf` its path. */
-  readonly origins: ReadonlyMap<string, Origin>;
+  /** The origin of a part of the result, if it has one. */
+  originAt(path: Path): Origin | undefined;
   /** The parts that the callback has changed. */
   readonly changed: readonly Path[];
 }
@@ -43,30 +44,40 @@ export class JsonEdit {
   #isChosen: (extra: Extra) => boolean = () => false;
   #offered: Extra[] = [];
   #changed: Path[] = [];
-  #placed: Map<string, Origin> = new Map();
+  #placed: Map<Snapshot, Origin> = new Map();
+  /** The parts that keep their text, and that were not looked into. */
+  #untouched: Map<Snapshot, ExactOrigin> = new Map();
   #parts: [Snapshot, Origin | undefined][] = [];
 
-  /** `value` is what `document` was read as. The callback must not have had it yet. */
-  constructor(document: string, value: unknown) {
+  /** `seen` is what `document` was read as. `parsed` is what `JSON.parse` makes of it, or undefined if that was read. */
+  constructor(document: string, seen: Snapshot, parsed: unknown) {
     this.#document = document;
     this.#source = sourceOf(document);
     this.#rounded = roundedIntegers(this.#source);
-    this.#origins = new Origins(snapshotOf(value), this.#source, this.#rounded);
+    this.#origins = new Origins(seen, this.#source, parsed, this.#rounded);
   }
 
   /** Throws TypeError if the change cannot be made without a loss. */
   draft(result: Snapshot, isChosen: (extra: Extra) => boolean = () => false): Draft {
-    [this.#isChosen, this.#offered, this.#changed, this.#placed, this.#parts] = [isChosen, [], [], new Map(), []];
+    const [placed, untouched] = [new Map<Snapshot, Origin>(), new Map<Snapshot, ExactOrigin>()];
+    [this.#isChosen, this.#offered, this.#changed, this.#parts] = [isChosen, [], [], []];
+    [this.#placed, this.#untouched] = [placed, untouched];
     const text = this.#write(result, this.#origins.root, []);
-    if (this.#origins.findMoved(this.#parts)) return this.draft(result, isChosen);
-    const start = this.#document.indexOf(this.#source.text);
+    if (this.#origins.findMoved(this.#parts, [...untouched.values()])) return this.draft(result, isChosen);
+    const { start } = this.#source;
     const document = this.#document.slice(0, start) + text + this.#document.slice(start + this.#source.text.length);
-    return { document, offered: this.#offered, origins: this.#placed, changed: this.#changed };
+    const originAt = (path: Path): Origin | undefined => {
+      let [part, within]: [Snapshot | undefined, Origin | undefined] = [result, undefined];
+      for (const key of path)
+        [part, within] = [part?.members.get(key), (within ?? (part && untouched.get(part)))?.members.get(key)];
+      return within ?? (part && (placed.get(part) ?? untouched.get(part)));
+    };
+    return { document, offered: this.#offered, originAt, changed: this.#changed };
   }
 
   /** Whether the extra would make one stored item look like another, which a schema has put in its place. */
   disguises({ kind, path }: Extra, draft: Draft): boolean {
-    return (kind === "replace" || kind === "convert") && this.#origins.isGuessed(draft.origins.get(idOf(path)));
+    return (kind === "replace" || kind === "convert") && this.#origins.isGuessed(draft.originAt(path));
   }
 
   #offer(kind: Extra["kind"], path: Path): boolean {
@@ -75,9 +86,13 @@ export class JsonEdit {
   }
 
   #write(result: Snapshot, origin: Origin | undefined, path: Path): string {
+    if (this.#origins.isUntouched(result, origin)) {
+      this.#untouched.set(result, origin);
+      return origin.source.text;
+    }
     const { kind } = result;
     const source = origin?.source;
-    if (origin !== undefined) this.#placed.set(idOf(path), origin);
+    if (origin !== undefined) this.#placed.set(result, origin);
     if (kind === "object") this.#parts.push([result, origin]);
     const isContainer = kind === "object" || kind === "array";
     if (isContainer && origin?.seen.kind === kind && source?.text[0] === (kind === "array" ? "[" : "{")) {
@@ -85,7 +100,7 @@ export class JsonEdit {
     }
     const isUnchanged = isSame(origin?.seen, result);
     if (isUnchanged && source !== undefined && !this.#replaces(source, result, path)) return source.text;
-    if (isContainer) return this.#container(result, origin && { ...origin, source: undefined }, path);
+    if (isContainer) return this.#container(result, origin && withoutSource(origin), path);
     if (!isUnchanged) this.#changed.push(path);
     return this.#leaf(result, origin, path);
   }
@@ -102,9 +117,10 @@ export class JsonEdit {
     const source = origin?.source;
     const isArray = result.kind === "array";
     const members = isArray ? this.#items(result, origin, path) : this.#fields(result, origin, path);
+    const stored = [...(source?.members.values() ?? [])];
+    const isStored = ({ head, value }: Member, at: number): boolean => head + value.text === members[at];
+    if (source !== undefined && members.length === stored.length && stored.every(isStored)) return source.text;
     const inner = `${members.join(",")}${source?.tail ?? ""}`;
-    const stored = [...(source?.members.values() ?? [])].map(({ head, value }) => head + value.text);
-    if (source !== undefined && members.join() === stored.join()) return source.text;
     return isArray ? `[${inner}]` : `{${inner}}`;
   }
 
@@ -141,7 +157,7 @@ export class JsonEdit {
       const origin = this.#origins.of(field) ?? old;
       const isSupplied = object?.source !== undefined && member === undefined && origin === old;
       if (isSupplied && old !== undefined && isSame(old.seen, field) && !(canWrite(field) && this.#offer("add", at))) {
-        this.#placed.set(idOf(at), old);
+        this.#placed.set(field, old);
         return [];
       }
       return (member?.head ?? `${JSON.stringify(key)}:`) + this.#write(field, origin, at);
@@ -154,7 +170,8 @@ export class JsonEdit {
     const stored = [...(object?.source?.members.keys() ?? [])];
     const isInOrder = (keys: typeof given): boolean =>
       [...new Set([...keys, ...given])].filter((key) => result.members.has(key)).every((key, at) => key === given[at]);
-    const isKept = isInOrder(stored) || isInOrder(seen) || this.#offer("order", path);
+    const isAsSeen = given.every((key, at) => key === seen[at]);
+    const isKept = isAsSeen || isInOrder(stored) || isInOrder(seen) || this.#offer("order", path);
     return [...new Set(isKept ? [...stored, ...given, ...seen] : [...given, ...stored, ...seen])];
   }
 
@@ -165,8 +182,7 @@ export class JsonEdit {
     const stored = [...(array?.source?.members.values() ?? [])];
     const isUnmoved = origins.length === old.length && origins.every((origin, index) => origin === old[index]);
     if (!isUnmoved) this.#changed.push(path);
-    const read = new Set(old.map(({ source }) => source?.text));
-    const unread = [...stored.entries()].filter(([, { value }]) => !read.has(value.text));
+    const unread = unreadItems(stored, old);
     // The path of an item is then not its stored position, so nothing can be tried out on it.
     const [offered, isChosen] = [this.#offered, this.#isChosen];
     if (unread.length > 0) [this.#offered, this.#isChosen] = [[], () => false];
@@ -180,6 +196,17 @@ export class JsonEdit {
     for (const [index, { value }] of unread) texts.splice(index, 0, value.text);
     return texts.map((text, index) => (stored[Math.min(index, stored.length - 1)]?.head ?? "") + text);
   }
+}
+
+function withoutSource({ seen, members, hidesFields, isOpaque, isAltered }: Origin): Origin {
+  return { seen, source: undefined, members, hidesFields, isOpaque, isAltered };
+}
+
+/** The stored items that a schema has left out, with their positions. */
+function unreadItems(stored: readonly Member[], read: readonly Origin[]): (readonly [number, Member])[] {
+  if (stored.every(({ value }, at) => value === read[at]?.source)) return [];
+  const texts = new Set(read.map(({ source }) => source?.text));
+  return [...stored.entries()].filter(([, { value }]) => !texts.has(value.text));
 }
 
 function canWrite({ value }: Snapshot): boolean {

@@ -2,11 +2,11 @@
 
 import type { Source } from "./json-source.js";
 import { tagOf } from "./json-value.js";
-import type { Snapshot } from "./snapshot.js";
+import { isPrimitive, type Part, Snapshot } from "./snapshot.js";
 
 export interface StoredItems {
-  /** The stored item behind each item that was read. */
-  readonly sources: readonly (Source | undefined)[];
+  /** The position of the stored item behind each item that was read. */
+  readonly positions: readonly (number | undefined)[];
   /** Only their order pairs some of the items, which is wrong if the schema has sorted them. */
   readonly isGuessed: boolean;
 }
@@ -31,10 +31,9 @@ export function storedItems(seen: readonly Snapshot[], stored: readonly Source[]
   const storedRows = rows("stored", stored);
   const positions = columns.length === 0 ? undefined : positionsIn(storedRows, rows("read", seen));
   if (positions === undefined) {
-    const sources = seen.map((_, index) => (seen.length < stored.length ? undefined : stored[index]));
-    return { sources, isGuessed: true };
+    return { positions: seen.length < stored.length ? [] : seen.map((_, index) => index), isGuessed: true };
   }
-  return { sources: positions.map((at) => stored[at]), isGuessed: new Set(storedRows).size < stored.length };
+  return { positions, isGuessed: new Set(storedRows).size < stored.length };
 }
 
 /** Whether a leaf says all that is stored, at most in another type. A masked text or a rounded number does not. */
@@ -59,15 +58,16 @@ function plainText(form: unknown): string {
 
 /** A position of its own in `all` for each of `wanted`, or undefined if one is missing. */
 function positionsIn<T>(all: readonly T[], wanted: readonly T[]): number[] | undefined {
+  if (wanted.every((value, at) => at < all.length && value === all[at])) return wanted.map((_, at) => at);
   const free = new Map<T, number[]>(all.map((value) => [value, []]));
   for (const [position, value] of [...all.entries()].reverse()) free.get(value)?.push(position);
   const positions = wanted.map((value) => free.get(value)?.pop() ?? -1);
   return positions.includes(-1) ? undefined : positions;
 }
 
-export function leafText(part: Snapshot | undefined): string | undefined {
-  if (part?.kind !== "leaf") return undefined;
-  return part.form === null || /string|number|boolean/.test(typeof part.form) ? JSON.stringify(part.form) : undefined;
+export function leafText(part: Part | undefined): string | undefined {
+  const form = part instanceof Snapshot ? (part.kind === "leaf" ? part.form : undefined) : part;
+  return isPrimitive(form) ? JSON.stringify(form) : undefined;
 }
 
 function storedText(part: Source | undefined): string | undefined {

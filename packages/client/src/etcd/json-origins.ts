@@ -4,24 +4,16 @@
  */
 
 import { areOnlyNumbered, haveSameNames, idFieldOf, isMovedCopy, originalsOf } from "./json-copies.js";
-import { isFaithful, storedItems } from "./json-items.js";
+import { isFaithful, type StoredItems, storedItems } from "./json-items.js";
+import { ExactOrigin, equalsParsed, type Origin } from "./json-origin.js";
 import type { Source } from "./json-source.js";
 import { describePath, type Path } from "./json-value.js";
-import { digestOf, isSame, type Snapshot } from "./snapshot.js";
+import { digestOf, isSame, Snapshot } from "./snapshot.js";
 
-/** A part of the value that the callback was given. */
-export interface Origin {
-  readonly seen: Snapshot;
-  /** Undefined for what a schema has added, such as a default. */
-  readonly source: Source | undefined;
-  readonly members: ReadonlyMap<string | number, Origin>;
-  /** The stored part has fields that the schema has left out. */
-  readonly hidesFields: boolean;
-  /** The stored part cannot be told from what the callback saw: it hides fields, or has one of several ids that round alike. */
-  readonly isOpaque: boolean;
-  /** It has a leaf that was read as another value than is stored, such as a masked text or a rounded decimal. */
-  readonly isAltered: boolean;
-}
+/** Stands for the parsed form of a part that no schema has read, and which therefore equals it. */
+const asParsed = Symbol();
+
+const noItems: StoredItems = { positions: [], isGuessed: false };
 
 const advice = "change items in place, or use a schema that hides nothing";
 
@@ -32,9 +24,33 @@ export class Origins {
   readonly #known: Map<unknown, Origin> = new Map();
   readonly #guessed: Set<Origin> = new Set();
 
-  constructor(seen: Snapshot, source: Source, rounded: ReadonlyMap<number, string | null>) {
+  /** Matches the text of a number that may have been rounded. */
+  readonly #inexactNumber: RegExp;
+
+  /** `parsed` is what `JSON.parse` makes of the source. It is undefined if `seen` is that very value. */
+  constructor(seen: Snapshot, source: Source, parsed: unknown, rounded: ReadonlyMap<number, string | null>) {
     this.#rounded = rounded;
-    this.root = this.#pair(seen, source);
+    this.#inexactNumber = rounded.size === 0 ? /\d{16}|[\d.]{17}/ : /\d{16}|[\d.]{17}|\d[eE]/;
+    this.root = this.#pair(seen, source, parsed === undefined ? asParsed : parsed);
+  }
+
+  /** Whether `result` is still all that `origin` was read as, in the same order, and nothing in it stands for another part. */
+  isUntouched(result: Snapshot, origin: Origin | undefined): origin is ExactOrigin {
+    return origin instanceof ExactOrigin && this.#isUntouched(result, origin.seen);
+  }
+
+  #isUntouched(result: Snapshot, seen: Snapshot): boolean {
+    if (result.kind !== seen.kind || result.form !== seen.form || result.parts.length !== seen.parts.length)
+      return false;
+    for (let at = 0; at < seen.parts.length; at++) {
+      const part = result.parts[at];
+      const old = seen.parts[at];
+      if (result.keyAt(at) !== seen.keyAt(at)) return false;
+      if (part === old) continue;
+      if (!(part instanceof Snapshot && old instanceof Snapshot)) return false;
+      if ((part.value !== old.value && this.#known.has(part.value)) || !this.#isUntouched(part, old)) return false;
+    }
+    return true;
   }
 
   /** The part that `result` is. */
@@ -49,13 +65,15 @@ export class Origins {
 
   /**
    * Looks among the result's objects for a copy of one that has left its place, where stored data is at stake. It has the same id, or is equal.
-   * Returns true if `of` now knows more objects.
+   * Returns true if `of` now knows more objects. `parts` leaves out what is within the `untouched` ones.
    */
-  findMoved(parts: readonly (readonly [Snapshot, Origin | undefined])[]): boolean {
+  findMoved(parts: readonly (readonly [Snapshot, Origin | undefined])[], untouched: readonly ExactOrigin[]): boolean {
     if (!this.root.isOpaque && !this.root.isAltered) return false;
     const stays = ([part, origin]: (typeof parts)[number]): boolean =>
       origin !== undefined && (this.of(part) === origin || !idFieldOf(part) || nameOf(part) === nameOf(origin.seen));
+    if (parts.every(stays)) return false;
     const present = new Set(parts.filter(stays).map(([, origin]) => origin));
+    for (const origin of untouched) for (const container of origin.containers()) present.add(container);
     const gone = groupBy(
       [...new Set(this.#known.values())].filter(
         (origin) => origin.seen.kind === "object" && !present.has(origin) && origin !== this.root,
@@ -90,10 +108,10 @@ export class Origins {
       throw new TypeError(`${describePath(path)} ${why}`);
     };
     const old = [...array.members.values()];
-    const isUnchanged = (item: Snapshot, index: number): boolean =>
-      (this.of(item) ?? old[index]) === old[index] && isSame(item, old[index]?.seen);
-    if (items.length === old.length && items.every(isUnchanged)) return old;
     const matched = items.map((item) => this.of(item));
+    const staysInPlace = (item: Snapshot, index: number): boolean =>
+      matched[index] === undefined ? isSame(item, old[index]?.seen) : matched[index] === old[index];
+    if (items.length === old.length && items.every(staysInPlace)) return old;
     const areCopies = matched.every((origin) => origin === undefined);
     const left = new Set(old);
     for (const origin of matched) if (origin !== undefined) left.delete(origin);
@@ -136,30 +154,35 @@ export class Origins {
     });
   }
 
-  #pair(seen: Snapshot, stored: Source | undefined): Origin {
-    const opening = { object: "{", array: "[", collection: undefined, leaf: undefined }[seen.kind];
-    const isAlike = opening !== undefined && stored?.text[0] === opening;
-    const sources = isAlike && seen.kind === "array" ? [...stored.members.values()].map(({ value }) => value) : [];
-    const { sources: items, isGuessed } = storedItems(seen.kind === "array" ? [...seen.members.values()] : [], sources);
-    const members = new Map(
-      [...seen.members].map(([key, member]) => [
-        key,
-        this.#pair(member, typeof key === "number" ? items[key] : isAlike ? stored.members.get(key)?.value : undefined),
-      ]),
-    );
-    const isHidden = (key: string | number): boolean =>
-      !members.has(key) && !(seen.unset.includes(String(key)) && stored?.members.get(key)?.value.text === "null");
-    const hidesFields =
-      (isAlike && [...stored.members.keys()].some(isHidden)) ||
-      [...members.values()].some((member) => member.hidesFields);
-    const isOpaque =
-      hidesFields ||
-      this.#rounded.get(Number(stored?.text)) === null ||
-      [...members.values()].some((member) => member.isOpaque);
-    const isAltered =
-      seen.kind === "leaf"
-        ? stored !== undefined && !isFaithful(seen, stored)
-        : [...members.values()].some((member) => member.isAltered);
+  #pair(seen: Snapshot, stored: Source | undefined, parsed: unknown): Origin {
+    const isEqual = stored !== undefined && (parsed === asParsed || equalsParsed(seen, parsed));
+    if (isEqual && !this.#inexactNumber.test(stored.text)) return new ExactOrigin(seen, stored, 0, this.#known);
+    const isArray = seen.kind === "array";
+    const isAlike =
+      stored !== undefined && stored.text[0] === (isArray ? "[" : seen.kind === "object" ? "{" : undefined);
+    const sources = isAlike && isArray ? Array.from(stored.members.values(), ({ value }) => value) : [];
+    const { positions, isGuessed } = isArray ? storedItems([...seen.members.values()], sources) : noItems;
+    const members = new Map<string | number, Origin>();
+    let [hidesFields, isOpaque, isAltered] = [false, false, false];
+    for (const [key, member] of seen.members) {
+      const storedKey = typeof key === "number" ? positions[key] : key;
+      const source = isAlike && storedKey !== undefined ? stored.members.get(storedKey)?.value : undefined;
+      const isInPlace = parsed === asParsed && storedKey === key;
+      const origin = this.#pair(
+        member,
+        source,
+        isInPlace ? asParsed : source && Reflect.get(Object(parsed), storedKey ?? ""),
+      );
+      members.set(key, origin);
+      hidesFields ||= origin.hidesFields;
+      isOpaque ||= origin.isOpaque;
+      isAltered ||= origin.isAltered;
+    }
+    for (const [key, { value }] of isAlike ? stored.members : []) {
+      hidesFields ||= !members.has(key) && !(value.text === "null" && seen.unset.includes(String(key)));
+    }
+    isOpaque ||= hidesFields || (!isAlike && this.#rounded.get(Number(stored?.text)) === null);
+    isAltered ||= seen.kind === "leaf" && stored !== undefined && !isFaithful(seen, stored);
     const origin = { seen, source: stored, members, hidesFields, isOpaque, isAltered };
     if (isGuessed && seen.kind === "array") {
       this.#markGuessed([...members.values()]);
@@ -204,8 +227,9 @@ function leavesOf(part: Snapshot): string[] {
   return [...part.members].flatMap(([key, member]) => leavesOf(member).map((leaf) => stepOf(key) + leaf));
 }
 
-function alteredLeavesOf({ seen, members, isAltered }: Origin): string[] {
-  if (!isAltered) return [];
+function alteredLeavesOf(origin: Origin): string[] {
+  if (!origin.isAltered) return [];
+  const { seen, members } = origin;
   if (seen.kind === "leaf") return leavesOf(seen);
   return [...members].flatMap(([key, member]) => alteredLeavesOf(member).map((leaf) => stepOf(key) + leaf));
 }
@@ -246,6 +270,7 @@ function matchCopies(
  * remain, and it matters which.
  */
 function matchEqual(items: readonly Snapshot[], matched: (Origin | undefined)[], left: Set<Origin>): boolean {
+  if (left.size === 0) return true;
   const groups = new Map<string, { readonly origins: Origin[]; taken: number }>();
   for (const origin of left) {
     const digest = digestOf(origin.seen);

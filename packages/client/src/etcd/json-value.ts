@@ -23,7 +23,9 @@ export function jsonForm(value: unknown): unknown {
 
 /** The kind of a built-in object of any realm, such as `Map`. It is `Object` for instances of other classes, and for modules. */
 export function tagOf(value: unknown): string {
-  const tag = Object.prototype.toString.call(value).slice("[object ".length, -1);
+  const text = Object.prototype.toString.call(value);
+  if (text === "[object Object]") return "Object";
+  const tag = text.slice("[object ".length, -1);
   if (typeof value !== "object" || value === null || !(Symbol.toStringTag in value)) return tag;
   const isBuiltIn = Symbol.iterator in value || "then" in value || "stack" in value;
   return !isBuiltIn && Object.keys(value).length > 0 ? "Object" : tag;
@@ -50,30 +52,39 @@ export function describePath(path: Path): string {
 
 function refuseLosses(given: unknown, path: (string | number)[], parents: Set<unknown>): void {
   const value = jsonForm(given);
-  const loss = tagOf(given) === "Date" && value === null ? "an invalid Date" : lossOf(value, parents);
+  // An optional field may be undefined, but an item of an array would become null.
+  if (value === undefined && parents.size > 0 && typeof path.at(-1) === "string") return;
+  const isObject = typeof value === "object" && value !== null;
+  const members = isObject ? (Array.isArray(value) ? value : Object.values(value)) : [];
+  const loss = value === null && tagOf(given) === "Date" ? "an invalid Date" : lossOf(value, members, parents);
   if (loss !== undefined) {
     const hint = advice[tagOf(value)];
     throw new TypeError(`${describePath(path)} is ${loss}, which JSON cannot hold${hint ? `; ${hint}` : ""}`);
   }
-  if (typeof value !== "object" || value === null) return;
+  if (members.every(isKeptLeaf) && !Array.isArray(value)) return;
+  const names = Array.isArray(value) ? undefined : Object.keys(value as object);
   parents.add(value);
-  for (const [key, item] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
-    // An optional field may be undefined, but an item of an array would become null.
-    if (typeof key === "string" && jsonForm(item) === undefined) continue;
-    path.push(key);
-    refuseLosses(item, path, parents);
+  for (let at = 0; at < members.length; at++) {
+    if (isKeptLeaf(members[at])) continue;
+    path.push(names?.[at] ?? at);
+    refuseLosses(members[at], path, parents);
     path.pop();
   }
   parents.delete(value);
 }
 
-function lossOf(value: unknown, parents: ReadonlySet<unknown>): string | undefined {
-  if (value === null || typeof value === "string" || typeof value === "boolean") return undefined;
-  if (value === undefined) return "undefined";
-  if (typeof value === "number") return Number.isFinite(value) ? undefined : String(value);
+function isKeptLeaf(value: unknown): boolean {
+  return value === null || typeof value === "string" || typeof value === "boolean" || Number.isFinite(value);
+}
+
+function lossOf(value: unknown, members: readonly unknown[], parents: ReadonlySet<unknown>): string | undefined {
+  if (isKeptLeaf(value)) return undefined;
+  if (value === undefined || typeof value === "number") return String(value);
   if (typeof value !== "object") return `a ${typeof value}`;
   if (parents.has(value)) return "a circular reference";
-  if (hasOnlyPrivateState(value)) return `an instance of ${value.constructor?.name} without public fields`;
+  if (members.length === 0 && hasOnlyPrivateState(value)) {
+    return `an instance of ${value?.constructor?.name} without public fields`;
+  }
   const tag = tagOf(value);
   return tag === "Object" || tag === "Array" ? undefined : `${/^[AEIO]/.test(tag) ? "an" : "a"} ${tag}`;
 }
