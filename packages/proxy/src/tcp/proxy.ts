@@ -3,7 +3,7 @@
  * quarantined member refuses is offered to the next member, and the client does not notice.
  */
 
-import { createServer, type Server, type Socket } from "node:net";
+import { createServer, type OnReadOpts, type Server, type Socket } from "node:net";
 import { bindHost, dial, enableKeepAlive, isRefusal, type LongTimer, listen, setLongInterval } from "@etcd-ts/grpc";
 import type { Logger } from "@etcd-ts/server/internal";
 import { createClientLimits } from "../client-limits.js";
@@ -13,6 +13,8 @@ import { type Remote, Remotes, remoteText } from "./remotes.js";
 const connectTimeoutMs = 5_000;
 /** What a client may send before the member's first bytes and still be offered to another: more than HTTP/2's first window. */
 const openingBytesMax = 128 * 1024;
+/** The most that is read from a member at once. */
+const readBytesMax = 64 * 1024;
 /** How long a client that all members have refused has to read that. */
 const goodbyeMs = 1_000;
 
@@ -65,10 +67,11 @@ export class TcpProxy {
     for (let remote = this.#remotes.pick(); remote !== undefined; remote = this.#remotes.pick(tried)) {
       tried.push(remote);
       try {
-        const member = await this.#connect(remote);
+        const reads: MemberReads = { onBytes: () => true };
+        const member = await this.#connect(remote, readingInto(reads));
         this.#activate(remote);
         if (client.destroyed) return void member.destroy();
-        refusal = await join(client, member, opening);
+        refusal = await join(client, member, reads, opening);
         if (refusal === undefined) return;
       } catch (error) {
         if (this.#remotes.setActive(remote, false)) this.#warn("deactivated endpoint", remote, error);
@@ -98,9 +101,9 @@ export class TcpProxy {
     this.#options.logger.log("info", "activated", { address: remoteText(remote) });
   }
 
-  #connect({ host, port }: Remote): Promise<Socket> {
+  #connect({ host, port }: Remote, onread?: OnReadOpts): Promise<Socket> {
     return new Promise((resolve, reject) => {
-      const socket = dial({ host, port, allowHalfOpen: true, noDelay: true });
+      const socket = dial({ host, port, allowHalfOpen: true, noDelay: true, ...(onread && { onread }) });
       const timer = setTimeout(() => socket.destroy(new Error("connection timed out")), connectTimeoutMs);
       this.#keep(socket);
       socket.once("connect", () => {
@@ -127,11 +130,22 @@ export class TcpProxy {
   }
 }
 
+interface MemberReads {
+  /** The next read overwrites the bytes. False delays it until the socket is resumed. */
+  onBytes(bytes: Buffer): boolean;
+}
+
+/** Responses are most of the traffic, and a new buffer for each read would cost more than passing them on. */
+function readingInto(reads: MemberReads): OnReadOpts {
+  const buffer = Buffer.allocUnsafeSlow(readBytesMax);
+  return { buffer, callback: (size) => reads.onBytes(buffer.subarray(0, size)) };
+}
+
 /**
  * Joins two connections, unless the member's first bytes refuse the client: those are then the result, and `opening` holds
  * all that the client has sent, for the next member.
  */
-function join(client: Socket, member: Socket, opening: Buffer[]): Promise<Buffer | undefined> {
+function join(client: Socket, member: Socket, reads: MemberReads, opening: Buffer[]): Promise<Buffer | undefined> {
   let openingBytes = 0;
   for (const chunk of opening) {
     member.write(chunk);
@@ -148,18 +162,24 @@ function join(client: Socket, member: Socket, opening: Buffer[]): Promise<Buffer
       client.destroy();
       resolve(undefined);
     };
-    member.once("close", closeClient).once("readable", () => {
-      const first = member.read() as Buffer | null;
+    const pass = (bytes: Buffer): boolean => {
+      // The callback of an earlier write can come while this one is still under way.
+      client.write(bytes, () => client.writableLength === 0 && member.resume());
+      return client.writableLength === 0;
+    };
+    member.once("close", closeClient).once("end", () => client.end());
+    reads.onBytes = (first) => {
       client.off("data", record);
-      if (first !== null && isRefusal(first) && openingBytes <= openingBytesMax) {
+      if (isRefusal(first) && openingBytes <= openingBytesMax) {
         client.off("close", closeMember).unpipe(member).pause();
         member.off("close", closeClient).destroy();
-        return resolve(first);
+        resolve(first);
+        return false;
       }
       opening.length = 0;
-      if (first !== null) client.write(first);
-      member.pipe(client);
+      reads.onBytes = pass;
       resolve(undefined);
-    });
+      return pass(first);
+    };
   });
 }
