@@ -135,3 +135,10 @@ test("scrapes get an iteration each, and are refused behind a thousand", async (
     expect(await scrape).toContain('promhttp_metric_handler_requests_total{code="503"} 1\n');
   }
 });
+
+test("a label's text cannot end its line or its value", async () => {
+  const lines = await expose((metrics) => {
+    metrics.peer('a"b\\c\nd').sentBytes = Number.POSITIVE_INFINITY;
+  });
+  expect(lines).toContain(String.raw`etcd_network_peer_sent_bytes_total{To="a\"b\\c\nd"} +Inf`);
+});

@@ -1,15 +1,15 @@
 /**
- * Renders a member's counters in Prometheus' text format. The library is loaded at the first scrape, so a member that
- * is never scraped does without it.
+ * Serves the scrapes of a member's counters, and of its process. The library that reads the process is loaded at the first
+ * scrape, so a member that is never scraped does without it.
  */
 
 import type { Registry } from "prom-client";
-import { type Family, families, type Series } from "../metrics/families.js";
-import { formatBound, type Histogram } from "../metrics/histogram.js";
+import { type Family, families } from "../metrics/families.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { memberFlow } from "../scheduler/fair-queue.js";
 import type { WorkQueue } from "../scheduler/scheduler.js";
 import { deferred } from "../scheduler/slices.js";
+import { familyText } from "./family-text.js";
 
 export interface MetricsRegistryOptions {
   readonly queue: WorkQueue;
@@ -49,7 +49,8 @@ export class MetricsRegistry {
       }
       await deferred(queue);
       this.#options.refresh();
-      const text = await registry.metrics();
+      const own = [...families, ...this.#ownFamilies()].map((family) => familyText(family, this.#metrics));
+      const text = [await registry.metrics(), ...own].join("\n");
       this.#scrapes++;
       return text;
     } finally {
@@ -72,11 +73,6 @@ export class MetricsRegistry {
     const { Registry } = await import("prom-client");
     const registry = new Registry();
     await this.#options.registerProcess?.(registry);
-    for (const family of [...families, ...this.#ownFamilies()]) {
-      // A registry asks its metrics for nothing but `name` and `get`; the rest of prom-client's class counts by itself.
-      const metric = { name: family.name, get: () => Promise.resolve(collect(family, this.#metrics)) };
-      registry.registerMetric(metric as unknown as Parameters<Registry["registerMetric"]>[0]);
-    }
     return registry;
   }
 
@@ -102,49 +98,4 @@ export class MetricsRegistry {
       },
     ];
   }
-}
-
-/** What prom-client's registry asks of a metric. */
-interface Collected {
-  readonly name: string;
-  readonly help: string;
-  readonly type: Family["type"];
-  readonly values: readonly Sample[];
-}
-
-interface Sample {
-  /** It is set only if the name differs from the family's. */
-  readonly metricName?: string;
-  readonly labels: Readonly<Record<string, string>>;
-  readonly value: number;
-}
-
-function collect({ name, help, type, labels, read }: Family, metrics: MemberMetrics): Collected {
-  const values: Sample[] = [];
-  for (const series of read(metrics)) values.push(...samplesOf({ name, labels }, series));
-  return { name, help, type, values };
-}
-
-function samplesOf(family: Pick<Family, "labels" | "name">, series: Series): readonly Sample[] {
-  const labels: Record<string, string> = {};
-  for (const [index, label] of family.labels.entries()) labels[label] = series.labels[index] ?? "";
-  if ("value" in series) return [{ labels, value: series.value }];
-  return histogramSamples(family.name, labels, series.histogram);
-}
-
-function histogramSamples(
-  name: string,
-  labels: Readonly<Record<string, string>>,
-  histogram: Histogram,
-): readonly Sample[] {
-  const values: Sample[] = [];
-  let cumulative = 0;
-  for (const [index, bound] of histogram.bounds.entries()) {
-    cumulative += histogram.counts[index] ?? 0;
-    values.push({ metricName: `${name}_bucket`, labels: { ...labels, le: formatBound(bound) }, value: cumulative });
-  }
-  values.push({ metricName: `${name}_bucket`, labels: { ...labels, le: "+Inf" }, value: histogram.count });
-  values.push({ metricName: `${name}_sum`, labels, value: histogram.sum });
-  values.push({ metricName: `${name}_count`, labels, value: histogram.count });
-  return values;
 }
