@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { pathToFileURL } from "node:url";
 import type * as Sdk from "@etcd-ts/client";
 import { z } from "zod";
-import { datasets, recordsOf, type User } from "./data.js";
+import { type DataName, datasets, scales, type User, user } from "./data.js";
 import { each, scattered } from "./row.js";
 import type { Call } from "./site.js";
 
@@ -26,15 +26,17 @@ const documentSchema = z.object({
   items: z.array(z.object({ id: z.number(), name: z.string(), logins: z.number() })),
 });
 
-const all = Number.POSITIVE_INFINITY;
-const keys = {
-  pods: recordsOf("pods", all).map(({ key }) => key.toString().slice(datasets.pods.prefix.length)),
-  values: recordsOf("values", all).map(({ key }) => key.toString().slice(datasets.values.prefix.length)),
-};
-const values = {
-  pods: recordsOf("pods", all).map(({ value }) => value),
-  values: recordsOf("values", all).map(({ value }): User => JSON.parse(value.toString())),
-};
+/** One for each record of the large input. */
+function made<T>(data: DataName, make: (number: number) => T): T[] {
+  return Array.from({ length: datasets[data].count * scales[1] }, (_, number) => make(number));
+}
+
+function keysOf(data: DataName): string[] {
+  return made(data, (number) => datasets[data].key(number).toString("utf8", datasets[data].prefix.length));
+}
+
+const keys = { pods: keysOf("pods"), values: keysOf("values") };
+const values = { pods: made("pods", (number) => datasets.pods.record(number, 0).value), values: made("values", user) };
 const podsByKey = new Map(keys.pods.map((key, i) => [key, values.pods[i] as Buffer]));
 
 /** The calls of one row. A method's name is the `op` of the call that it makes. */
