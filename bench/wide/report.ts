@@ -67,7 +67,8 @@ function growthOf({ small, large }: Result, side: "ours" | "peer"): number {
 function meanOf(results: readonly Result[], groups: readonly Group[], to: "peer" | "previous"): number {
   const ratios = results
     .filter(({ row }) => groups.includes(row.group))
-    .map(({ large }) => ratioOf(large, "cpuMs", to));
+    .map(({ large }) => ratioOf(large, "cpuMs", to))
+    .filter((ratio) => !Number.isNaN(ratio));
   return Math.exp(ratios.reduce((sum, ratio) => sum + Math.log(ratio), 0) / ratios.length);
 }
 

@@ -44,6 +44,7 @@ export const sdkRows: readonly Row[] = entries.map(([name, plan]) => ({
   measure: (trial) =>
     perform(trial, plan, async (member, { call }) => {
       const client = await trial.site.client();
-      return trial.during(client.pid, () => client.call(member, call));
+      const sample = await trial.during(client.pid, () => client.call(member, call));
+      return sample.result === "missing" ? { cpuMs: Number.NaN, wallMs: Number.NaN } : sample;
     }),
 }));

@@ -188,6 +188,8 @@ const clients = new Map<string, Sdk.Etcd>();
 process.on("message", async (call: Call & { readonly endpoint: string }) => {
   const etcd = clients.get(call.endpoint) ?? connect(call.endpoint, { timeoutMs: 0 });
   clients.set(call.endpoint, etcd);
-  await new SdkCalls(etcd, call)[call.op as keyof SdkCalls]();
-  process.send?.("done");
+  // Release 1.5 has no counter.
+  const isMissing = call.op === "increment" && etcd.counter === undefined;
+  if (!isMissing) await new SdkCalls(etcd, call)[call.op as keyof SdkCalls]();
+  process.send?.(isMissing ? "missing" : null);
 });

@@ -132,9 +132,9 @@ export class Site {
     if (this.build.sdk === undefined) return { pid: await this.#loadPid, call: (to, call) => this.call(to, call) };
     this.#sdkWorker ??= this.#own(fork(join(import.meta.dirname, "sdk-worker.js"), [this.build.sdk]));
     const worker = this.#sdkWorker;
-    const call = async ({ endpoint }: Member, call: Call): Promise<void> => {
+    const call = async ({ endpoint }: Member, call: Call): Promise<unknown> => {
       worker.send({ ...call, endpoint });
-      await once(worker, "message");
+      return (await once(worker, "message"))[0];
     };
     return { pid: worker.pid as number, call };
   }
