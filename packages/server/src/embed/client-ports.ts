@@ -23,7 +23,7 @@ import {
   createMetricsHandler,
   type HandlerParts,
 } from "../http/client-handler.js";
-import { createConsole, reportHandler, revisionsHandler } from "../http/console.js";
+import { type AuthState, accessHandler, createConsole, reportHandler, revisionsHandler } from "../http/console.js";
 import { createGateway } from "../http/gateway.js";
 import { refuseExchange } from "../http/gateway-call.js";
 import { hostRule } from "../http/hosts.js";
@@ -145,6 +145,8 @@ export class ClientPorts {
       lastHour: () => JSON.stringify(member.lastHour.report(env.clock.now())),
       times: (revisions) => JSON.stringify(revisionTimes(member.journal, revisions, env.clock.wallTime())),
       cluster: clusterSurvey(member, env.network),
+      // The users of a quarantined member may be damaged.
+      authState: () => (member.quarantine.isActive ? undefined : member.auth),
       consoleQueue: member.scheduler.queues.console,
       refusal: () => (this.#isServing ? (this.#gate.refusal ?? member.learner.refusal) : quarantineReason),
       isServing: () => this.#isServing,
@@ -272,6 +274,7 @@ interface ClientServerParts {
   readonly lastHour: () => string;
   readonly times: (revisions: readonly number[]) => string;
   readonly cluster: () => Promise<ClusterReport>;
+  readonly authState: () => AuthState | undefined;
   readonly consoleQueue: WorkQueue;
   readonly refusal: () => string | undefined;
   /** Returns false while the ports are open only because the member has started in quarantine. */
@@ -287,7 +290,7 @@ function httpHandler(
   env: Env,
   config: MemberConfig,
   pressure: ClientPressure,
-  { services, parts, lastHour, times, cluster, consoleQueue, isServing }: ClientServerParts,
+  { services, parts, lastHour, times, cluster, authState, consoleQueue, isServing }: ClientServerParts,
 ): HttpHandler {
   const requestBytesMax = requestBytesMaxOf(config);
   const onTooLarge = (address: string): void => pressure.reportLimit("request-size", address);
@@ -320,6 +323,7 @@ function httpHandler(
               read: readConsoleFile,
               lastHour: reportHandler(lastHour),
               revisionTimes: revisionsHandler(times),
+              access: accessHandler(authState, { trustsCertificates: config.clientTls.clientCertAuth }),
               cluster: reportHandler(async () => JSON.stringify(await cluster())),
             }),
             (address) => pressure.reportLimit("http-queue", address),

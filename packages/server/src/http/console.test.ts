@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
-import { type ConsoleFile, createConsole, reportHandler, revisionsHandler } from "./console.js";
+import { accessHandler, type ConsoleFile, createConsole, reportHandler, revisionsHandler } from "./console.js";
 import { guarding } from "./guarded-exchange.js";
 import { ask } from "./testing/fake-exchange.js";
 
@@ -107,4 +107,18 @@ test("a file that could not be read is read again for the next request", async (
   expect((await ask(console, "/console/")).status).toBe(500);
   files = readable;
   expect((await ask(console, "/console/")).body).toBe("<html>");
+});
+
+test("access.json names a certificate's user only where the gateway would act as that user", async () => {
+  const report = ({ trustsCertificates = true, headers = {}, state = { isEnabled: true, revision: 7 } } = {}) =>
+    new Promise((resolve) => {
+      const exchange = { method: "GET", headers, peer: { commonName: "shop" }, fail: resolve };
+      const respond = (status, _, body) => resolve(status === 200 ? JSON.parse(body) : status);
+      accessHandler(() => state ?? undefined, { trustsCertificates })({ ...exchange, respond });
+    });
+  const state = { isEnabled: true, revision: "7" };
+  expect(await report()).toEqual({ ...state, certificateUser: "shop" });
+  expect(await report({ trustsCertificates: false })).toEqual(state);
+  expect(await report({ headers: { "x-forwarded-for": "10.0.0.7" } })).toEqual(state);
+  expect(await report({ state: null })).toBe(404);
 });

@@ -1,13 +1,14 @@
 /**
  * Serves the console, the page of `packages/console`. The page is made of a few files that the build puts beside the
- * member; it calls the gateway like any other client, so nothing here identifies the user. Beside the files are
- * `last-hour.json`, `cluster.json` and `revision-times.json`, which need no sign-in either: they hold what everybody
- * can collect from `/metrics` and `/debug/vars`.
+ * member; it calls the gateway like any other client, so nothing here needs a sign-in. Beside the files are
+ * `last-hour.json`, `cluster.json` and `revision-times.json`, which hold what everybody can collect from `/metrics` and
+ * `/debug/vars`, and `access.json`, which holds the result of `auth/status` and the name in the caller's own certificate.
  *  Whatever a value holds, the page cannot run it: scripts come from these files only, and text never becomes HTML.
  *  Source: w3.org/TR/CSP3, w3.org/TR/trusted-types.
  */
 
 import type { HttpHeaders } from "@etcd-ts/grpc";
+import { isRelayedRequest } from "./access.js";
 import { preferredCoding } from "./compression.js";
 import type { MemberExchange, MemberHandler } from "./guarded-exchange.js";
 import { plainError, respondWith } from "./response.js";
@@ -75,6 +76,8 @@ export interface ConsoleParts {
   readonly cluster: MemberHandler;
   /** Serves `revision-times.json`. */
   readonly revisionTimes?: MemberHandler;
+  /** Serves `access.json`. */
+  readonly access?: MemberHandler;
 }
 
 /** Serves the JSON that `report` returns. */
@@ -91,8 +94,29 @@ export function revisionsHandler(report: (revisions: readonly number[]) => strin
   };
 }
 
+/** The member's own state of authentication. Unlike `auth/status`, reading it writes no log entry. */
+export interface AuthState {
+  readonly isEnabled: boolean;
+  readonly revision: number;
+}
+
+/** Serves the state, and the user that the gateway takes a caller without a token for once authentication is enabled. */
+export function accessHandler(
+  read: () => AuthState | undefined,
+  { trustsCertificates }: { readonly trustsCertificates: boolean },
+): MemberHandler {
+  return (exchange) => {
+    const state = read();
+    if (state === undefined) return notFound(exchange);
+    const certificateUser = trustsCertificates && !isRelayedRequest(exchange) ? exchange.peer.commonName : undefined;
+    const report = { isEnabled: state.isEnabled, revision: String(state.revision), certificateUser };
+    reportHandler(() => JSON.stringify(report))(exchange);
+  };
+}
+
 /** Serves `/console/` and the paths below it. */
-export function createConsole({ read, lastHour, cluster, revisionTimes = notFound }: ConsoleParts): MemberHandler {
+export function createConsole(parts: ConsoleParts): MemberHandler {
+  const { read, lastHour, cluster, revisionTimes = notFound, access = notFound } = parts;
   const files = new Map<string, Promise<ConsoleFile | undefined>>();
   return (exchange) => {
     if (exchange.method !== "GET" && exchange.method !== "HEAD") return methodNotAllowed(exchange);
@@ -100,6 +124,7 @@ export function createConsole({ read, lastHour, cluster, revisionTimes = notFoun
     if (name === "last-hour.json") return lastHour(exchange);
     if (name === "cluster.json") return cluster(exchange);
     if (name === "revision-times.json") return revisionTimes(exchange);
+    if (name === "access.json") return access(exchange);
     const contentType = contentTypes.get(name);
     if (contentType === undefined) return notFound(exchange);
     const file = files.get(name) ?? read(name);
