@@ -113,14 +113,16 @@ test("previews begin with the key that is overwritten, and name a lease that is 
     .getByLabel("File of keys")
     .setInputFiles({ name: ".env", mimeType: "text/plain", buffer: Buffer.from(text) });
   expect(await page.locator(".plan li").first().textContent()).toMatch(/^Changedin\/z/);
+  expect(await page.locator(".plan del").allTextContents()).toEqual(["old"]);
+  await shown("Undo does not cover 1 key that has a lease.");
   await screenshot(page, "import");
   await click("Write 251 keys");
-  await outcome("251 keys written.To undo this");
+  await outcome("251 keys written.Revision");
 
-  await page.getByRole("link", { name: "Open that revision" }).click();
-  await click("Restore to this revision…");
+  await click("Undo…");
   await shown("0 to create, 0 to change, 250 to delete.");
   await click("Cancel");
+  await click("Dismiss");
 
   await page.evaluate('location.hash = "#/key/source"');
   await click("Copy to…");

@@ -15,6 +15,8 @@ const directory = mkdtempSync(join(tmpdir(), "etcd-console-"));
 const tls = { certificate: `${directory}/member.crt`, key: `${directory}/member.key` };
 const jwt = `jwt,sign-method=RS256,priv-key=${tls.key},pub-key=${directory}/jwt.pub,ttl=1h`;
 
+const patience = { timeout: 15_000 };
+
 beforeAll(async () => {
   const script = `openssl req -x509 -newkey rsa:2048 -nodes -subj /O=test -addext subjectAltName=IP:127.0.0.1 \\
     -keyout member.key -out member.crt && openssl rsa -in member.key -pubout -out jwt.pub`;
@@ -77,7 +79,7 @@ describe.each([
   afterEach(() => expect(desk.complaints).toEqual([]));
   afterAll(() => desk.close());
 
-  test("enabling authentication gives root a password that works, although it had none", async () => {
+  test("enabling authentication leaves a root without a password alone, and adds a user who can sign in", async () => {
     root = await open("#/access");
     await click(root, "Enable authentication…");
     await root.getByLabel("New password for root").fill("secret");
@@ -87,10 +89,14 @@ describe.each([
     await screenshot(root, "enable-authentication");
     await root.getByLabel("Repeat it").fill("secret");
     await click(root, "Enable authentication…");
+    await expect.poll(() => shownOutcome(root), patience).toContain("root was added with --no-password");
+    await root.getByLabel("Password for the new user admin").waitFor();
+    await screenshot(root, "root-without-password");
+    await click(root, "Enable authentication…");
     await root.getByRole("heading", { name: "Sign in" }).waitFor();
-    await signIn(root, "root");
+    await signIn(root, "admin");
     await root.getByText("Authentication is enabled.").waitFor();
-    credentials = ["--user=root:secret"];
+    credentials = ["--user=admin:secret"];
   });
 
   test("a user edits a key, and follows and undoes another client's changes", async () => {
@@ -134,12 +140,96 @@ describe.each([
     await root.getByRole("rowheader", { name: "bo", exact: true }).waitFor();
   });
 
+  test("a password for a user that cannot have one is refused", async () => {
+    await root
+      .getByRole("row", { name: /^root root/ })
+      .getByRole("button", { name: "Password" })
+      .click();
+    await root.getByLabel("New password", { exact: true }).fill("secret");
+    await click(root, "Save");
+    await expect
+      .poll(() => shownOutcome(root), patience)
+      .toContain("Not done: The user root was added with --no-password");
+    await click(root, "Cancel");
+  });
+
+  test("a tab says that its session has ended when its user is deleted", async () => {
+    const bo = await open("#/access");
+    await signIn(bo, "bo");
+    await etcdctl("user delete bo");
+    await bo.getByRole("heading", { name: "Sign in" }).waitFor();
+    await bo.context().close();
+  });
+
+  if (tokens === "jwt") {
+    test("the count and the undo of an import and of a deletion survive a sign-in", async () => {
+      const page = await open("#/folder//app/many/");
+      await signIn(page, "ann");
+      await click(page, "Import");
+      const buffer = Buffer.from(Array.from({ length: 400 }, (_, index) => `k${index}=v\n`).join(""));
+      await page.getByLabel("File of keys").setInputFiles({ name: ".env", mimeType: "text/plain", buffer });
+      await page.getByRole("button", { name: "Write 400 keys" }).waitFor();
+      await page.route(
+        "**/v3/kv/txn",
+        async (route) => {
+          const response = await route.fetch();
+          await etcdctl("user add first:secret");
+          await route.fulfill({ response });
+        },
+        { times: 1 },
+      );
+      await click(page, "Write 400 keys");
+      await signInIfJwt(page, "ann");
+      const banners = page.locator(".banners");
+      await banners.getByText("100 of 400 keys written.").waitFor();
+      expect(await banners.textContent()).not.toContain("Not done");
+      await screenshot(page, "import-after-sign-in");
+      await click(page, "Undo…");
+      await page.getByText("0 to create, 0 to change, 100 to delete.").waitFor();
+      await click(page, "Cancel");
+      await click(page, "Dismiss");
+
+      await click(page, "Delete all…");
+      await page.getByLabel("Type the prefix to confirm").fill("/app/many/");
+      await click(page, "Delete 100 keys");
+      await page.getByText("100 keys deleted.").waitFor();
+      await etcdctl("user add second:secret");
+      // The next read is refused.
+      await page.evaluate('location.hash = "#/key//app/level"');
+      await signInIfJwt(page, "ann");
+      await banners.getByText("100 keys deleted.").waitFor();
+      await click(page, "Undo…");
+      await page.getByText("100 to create").waitFor();
+      await page.context().close();
+    });
+
+    test("a draft is kept only for the same user", async () => {
+      const page = await open("#/new//app/");
+      await signIn(page, "admin");
+      await page.getByLabel("Key", { exact: true }).fill("/app/draft");
+      for (const [user, name] of [
+        ["admin", "/app/draft"],
+        ["ann", "/app/"],
+      ]) {
+        await etcdctl(`user add before-${user}:secret`);
+        // The next read is refused.
+        await page.evaluate('location.hash = "#/key//app/level"');
+        await signInIfJwt(page, user);
+        await page.evaluate('location.hash = "#/new//app/"');
+        expect(await page.getByLabel("Key", { exact: true }).inputValue()).toBe(name);
+      }
+      await page.context().close();
+    });
+  }
+
   test("a tab that is signed out prints a compaction at the present revision", async () => {
+    await ann.reload();
+    await signIn(ann, "ann");
     await ann.getByLabel("Preferences").click();
     await click(ann, "Sign out");
     const { header } = JSON.parse(await etcdctl("put /other y --write-out=json"));
     const { token } = JSON.parse(
-      (await desk.members[0].post("/v3/auth/authenticate", '{"name":"root","password":"secret"}')).body,
+      (await desk.members[0].post("/v3/auth/authenticate", '{"name":"admin","password":"secret"}')).body,
     );
     const memberID = /"MemberID" : (\d+)/.exec(await etcdctl("get /other --write-out=fields"))[1];
     await root.request.post(new URL("../v3/maintenance/alarm", root.url()).href, {

@@ -71,13 +71,151 @@ test("a folder's deletion names the revision that undoes it, and the restore obe
   await click("Delete all…");
   await page.getByLabel("Type the prefix to confirm").fill("gone/");
   await click("Delete 150 keys");
-  await outcome(`150 keys deleted. To undo this before the next compaction, restore revision ${header.revision}.`);
+  await outcome(`150 keys deleted.Revision ${header.revision} has the earlier state`);
   await screenshot(page, "folder-deleted");
-  await page.getByRole("link", { name: "Open that revision" }).click();
-  await click("Restore to this revision…");
+  await click("Undo…");
   await click("Restore 150 keys");
   await outcome("150 keys restored.");
   expect((await desk.other.client.kv.get("gone/", { prefix: true })).count).toBe(150);
+});
+
+async function chooseImport(entries: Record<string, string>) {
+  const keys = Object.entries(entries).map(([key, value]) => ({ key, value }));
+  await click("Import");
+  await page
+    .getByLabel("File of keys")
+    .setInputFiles({ name: "keys.json", mimeType: "application/json", buffer: Buffer.from(JSON.stringify({ keys })) });
+}
+
+async function compactAfterOtherWrite() {
+  await desk.other.client.kv.compact((await put("elsewhere", "v")).header.revision);
+}
+
+/** The next transaction that writes is applied, and its response is lost. */
+async function loseNextWrite() {
+  await page.route("**/v3/kv/txn", async (route) => {
+    if (!route.request().postData().includes('"compare"')) return route.continue();
+    await route.fetch();
+    await route.abort();
+    await page.unroute("**/v3/kv/txn");
+  });
+}
+
+test("the undo of an import outlasts a compaction before it, and covers only the imported keys", async () => {
+  const long = `i/${"long".repeat(75)}`;
+  await put(long, "old");
+  await open("#/folder/i/");
+  await chooseImport({ [long]: "new", "zz/a": "new" });
+  for (const value of [".lost-value", ".value-preview"])
+    expect((await page.locator(`.plan ${value}`).first().boundingBox()).width).toBeGreaterThan(20);
+  await screenshot(page, "import-long");
+  await compactAfterOtherWrite();
+  await click("Write 2 keys");
+  await outcome("2 keys written.");
+  await put("i/unrelated", "v");
+  await click("Undo…");
+  await shown("0 to create, 1 to change, 1 to delete.");
+  await screenshot(page, "undo-import");
+  await click("Restore 2 keys");
+  await outcome("2 keys restored.");
+  expect(await Promise.all([long, "zz/a", "i/unrelated"].map(stored))).toEqual(["old", undefined, "v"]);
+  await click("Close");
+  await page.locator(".outcome").waitFor({ state: "detached" });
+});
+
+test("an import whose first response is lost can be undone", async () => {
+  await put("u/a", "old");
+  await open("#/folder/u/");
+  await chooseImport({ "u/a": "new" });
+  await loseNextWrite();
+  await click("Write 1 key");
+  await outcome("Outcome unknown");
+  await click("Undo…");
+  await click("Restore 1 key");
+  await outcome("1 key restored.");
+  expect(await stored("u/a")).toBe("old");
+});
+
+test("a folder's deletion counts its leased keys first, and its undo keeps later keys", async () => {
+  const { id } = await desk.other.client.lease.grant(600);
+  await Promise.all([put("g/plain", "v"), put("g/leased", "v", id)]);
+  await open("#/folder/g/");
+  await click("Delete all…");
+  await shown("Undo does not cover 1 key that has a lease.");
+  await screenshot(page, "delete-leased");
+  await page.getByLabel("Type the prefix to confirm").fill("g/");
+  await compactAfterOtherWrite();
+  await click("Delete 2 keys");
+  await outcome("2 keys deleted.");
+  await put("g/later", "v");
+  await click("Undo…");
+  await shown("1 to create, 0 to change, 0 to delete.");
+});
+
+test("a folder's deletion that is repeated after a lost response says that the keys are gone", async () => {
+  await Promise.all([put("twice/a", "v"), put("twice/b", "v")]);
+  await open("#/folder/twice/");
+  await click("Delete all…");
+  await page.getByLabel("Type the prefix to confirm").fill("twice/");
+  await loseNextWrite();
+  await click("Delete 2 keys");
+  await outcome("Outcome unknown");
+  await click("Delete 2 keys");
+  await outcome("All keys are gone.");
+  await click("Undo…");
+  await shown("2 to create");
+});
+
+test("History restores a key with its lease, and says when that has ended", async () => {
+  const { kv, lease } = desk.other.client;
+  const { id } = await lease.grant(600);
+  await put("service", "v", id);
+  await kv.delete("service");
+  await open("#/key/service");
+  await click("History");
+  await click("Restore the deleted value…");
+  await click("Write");
+  await outcome("Saved.");
+  expect((await kv.get("service")).kvs[0].lease).toBe(id);
+  await lease.revoke(id);
+  await click("Restore…");
+  await shown("This version had a lease, which has ended.");
+  await screenshot(page, "lease-ended");
+  await click("Write");
+  await outcome("Saved.");
+  expect((await kv.get("service")).kvs[0].lease).toBe(0n);
+});
+
+test("revoking a lease asks again if a key was attached after it was shown", async () => {
+  const { id } = await desk.other.client.lease.grant(600);
+  await open("#/leases");
+  await page
+    .getByRole("row", { name: id.toString(16) })
+    .getByRole("button", { name: "Revoke" })
+    .click();
+  await shown("No key is attached to it.");
+  await put("late/key", "v", id);
+  const dialog = page.getByRole("dialog");
+  await dialog.getByRole("button", { name: "Revoke" }).click();
+  await outcome("This has changed since it was shown.");
+  await dialog.getByRole("link", { name: "late/key" }).waitFor();
+  expect(await stored("late/key")).toBe("v");
+  await dialog.getByRole("button", { name: "Revoke" }).click();
+  await dialog.waitFor({ state: "detached" });
+  expect(await stored("late/key")).toBeUndefined();
+});
+
+test("a folder of the tree that cannot be read says why within its row", async () => {
+  await put("tree/a", "v");
+  await open("#/cluster");
+  await shown("The cluster is healthy");
+  await page.route("**/v3/kv/range", (route) => route.fulfill({ status: 403, json: { code: 7, message: "refused" } }));
+  await page.getByRole("link", { name: "Keys", exact: true }).click();
+  expect((await page.locator(".tree-pane").getByRole("alert").boundingBox()).height).toBeLessThanOrEqual(28);
+  await screenshot(page, "tree-failure");
+  await page.unrouteAll();
+  await page.locator(".tree-pane").getByRole("button", { name: "Try again" }).click();
+  await page.getByRole("treeitem", { name: "tree" }).waitFor();
 });
 
 test("Live says that it lists only 500 changes, and a pause does not outlast its prefix", async () => {

@@ -8,12 +8,22 @@ import type { Drafts } from "./keys/draft.js";
 import type { Whereabouts } from "./place.js";
 import type { Preferences } from "./preferences.js";
 import type { Session } from "./session.js";
+import type { Undo } from "./transfer/undo.js";
 import { type Words, wordsIn } from "./words.js";
+
+/** What an action of several steps has done so far. */
+export interface Summary {
+  /** It is true if the action stops here. */
+  readonly text: string;
+  readonly doneCount: number;
+  readonly undo?: Undo | undefined;
+}
 
 export interface ActionOutcome {
   readonly title: string;
   readonly isComplete: boolean;
   readonly error: unknown;
+  readonly summary: Summary | undefined;
 }
 
 export interface Console {
@@ -26,6 +36,8 @@ export interface Console {
   readonly drafts: Drafts;
   /** Outcomes of writes that are shown above the page until they are dismissed. */
   readonly outcomes: Cell<readonly ActionOutcome[]>;
+  /** The outcome whose undo is being previewed or written. */
+  readonly undoing: Cell<ActionOutcome | undefined>;
 }
 
 export const ConsoleContext = createContext<Console | undefined>(undefined);

@@ -28,7 +28,15 @@ const console: Console = {
   preferences: new Preferences(),
   drafts: new Map(),
   outcomes: new Cell<readonly ActionOutcome[]>([]),
+  undoing: new Cell<ActionOutcome | undefined>(undefined),
 };
+let draftsUser: string | undefined;
+session.access.subscribe(() => {
+  const access = session.access.value;
+  if (access.kind !== "signed-in") return;
+  if (draftsUser !== undefined && draftsUser !== access.user) console.drafts.clear();
+  draftsUser = access.user;
+});
 ignoreRepeatedInput();
 addEventListener("hashchange", () => void session.checkAccess());
 addEventListener("beforeunload", (event) => {

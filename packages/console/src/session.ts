@@ -1,7 +1,14 @@
 /** Who uses the page, and with which rights; both are kept current. It also drives the polling of the cluster's health, which depends on that. */
 
 import { isCurrent } from "@etcd-ts/api";
-import { allRights, type Rights, readAuthStatus, rightsOf } from "./access/rights.js";
+import {
+  allRights,
+  isUnknownUser,
+  type Rights,
+  readAuthStatus,
+  readMemberAuthStatus,
+  rightsOf,
+} from "./access/rights.js";
 import { Cell } from "./basics/cell.js";
 import { pause } from "./basics/pause.js";
 import { Health } from "./cluster/health.js";
@@ -14,6 +21,10 @@ export type SignedOutReason =
   | "expired"
   /** A user or role has changed, which ends all tokens of the kind JWT. */
   | "outdated"
+  /** The user that was signed in has been deleted. */
+  | "deleted"
+  /** The client certificate names a user that does not exist. */
+  | "unknownCertificate"
   /** The gateway refuses the client certificate, so nobody can sign in. */
   | "commonName";
 
@@ -23,17 +34,20 @@ export type Access =
   /** Authentication is disabled. */
   | { readonly kind: "open" }
   | { readonly kind: "signed-out"; readonly reason?: SignedOutReason | undefined }
+  /** With a token, or else by the client certificate. */
   | { readonly kind: "signed-in"; readonly user: string };
 
 const pollIntervalMs = 2000;
 /** While something is wrong, the user is waiting for a change. */
 const outagePollIntervalMs = 750;
-/** Reading the state of authentication goes through the Raft log, so it is done less often. */
+/** With Go etcd, reading the state of authentication goes through the Raft log, so it is done less often. */
 const accessIntervalMs = 5000;
 
 export class Session {
   readonly access: Cell<Access> = new Cell<Access>({ kind: "unknown" });
   readonly rights: Cell<Rights> = new Cell(allRights);
+  /** Whom the member takes this browser for without a token, once authentication is enabled. */
+  readonly certificateUser: Cell<string | undefined> = new Cell<string | undefined>(undefined);
   readonly health: Health;
   readonly #api: Api;
   /** Of the users and roles from which `rights` were read; undefined if the member does not tell. */
@@ -46,7 +60,7 @@ export class Session {
     this.health = new Health(api);
     api.gateway.onAccessRefused = (refusal) => {
       if (refusal !== "notPermitted" && api.gateway.token !== undefined) this.#signedOut(refusal);
-      else if (this.access.value.kind === "signed-in") void this.checkAccess();
+      else if (this.access.value.kind !== "signed-out") void this.checkAccess();
     };
   }
 
@@ -70,13 +84,15 @@ export class Session {
     });
   }
 
-  /** Notices what others have changed: the user's rights, or that authentication was disabled. Never rejects. */
+  /** Notices what others have changed: the user's rights, or that authentication was switched. Never rejects. */
   async checkAccess(): Promise<void> {
     const access = this.access.value;
     if (this.#isChecking) return;
     this.#isChecking = true;
     try {
       if (access.kind === "signed-out") await this.#findAccess();
+      // With a client certificate, no request need fail to show that authentication has been enabled.
+      else if (access.kind === "open" && (await readMemberAuthStatus(this.#api))?.isEnabled) await this.#findAccess();
       else if (access.kind === "signed-in" && !this.#api.isLeaderless) await this.#readRights(access);
     } catch {
       // The header shows an outage, and the member enforces the rights whatever the page believes.
@@ -90,11 +106,19 @@ export class Session {
     const { isEnabled, revision } = await readAuthStatus(this.#api);
     if (!isEnabled) return this.access.value === access ? this.authChanged() : undefined;
     if (revision !== undefined && revision === this.#authRevision) return;
-    const rights = await rightsOf(this.#api, access.user);
+    const rights = await rightsOf(this.#api, access.user).catch((error: unknown) => {
+      if (!isUnknownUser(error)) throw error;
+    });
     if (this.access.value !== access) return;
     this.#authRevision = revision;
+    if (rights === undefined) return this.#signedOut(this.isCertified ? "unknownCertificate" : "deleted");
     // Every view reads again when the rights change.
     if (JSON.stringify(rights) !== JSON.stringify(this.rights.value)) this.rights.value = rights;
+  }
+
+  /** The user is signed in by the client certificate. */
+  get isCertified(): boolean {
+    return this.access.value.kind === "signed-in" && this.#api.gateway.token === undefined;
   }
 
   #mayAccessChange(): boolean {
@@ -103,8 +127,35 @@ export class Session {
     return access.kind === "unknown" || (access.kind === "open" && this.health.state.value.status === undefined);
   }
 
-  /** `auth/status` needs a quorum. A serializable read does not, and fails without a token if authentication is enabled. */
   async #findAccess(): Promise<void> {
+    const before = this.access.value;
+    const { isEnabled, revision, certificateUser } = (await readMemberAuthStatus(this.#api)) ?? {};
+    this.certificateUser.value = certificateUser;
+    if (!isEnabled || certificateUser === undefined) return this.#findAccessByReading();
+    // A user who has signed out, or whose token has ended, does not become the certificate's user unasked.
+    const mayExistNow = before.kind === "signed-out" && before.reason === "unknownCertificate";
+    if (before.kind !== "signed-out" || (mayExistNow && revision !== this.#authRevision))
+      await this.#certify(certificateUser, revision, before);
+  }
+
+  async #certify(user: string, revision: string | undefined, before: Access): Promise<void> {
+    let rights: Rights | undefined;
+    let isKnown = true;
+    try {
+      rights = await rightsOf(this.#api, user);
+    } catch (error) {
+      // Roles cannot be read without a quorum, but keys can. The member enforces the rights, and they are read later.
+      if (!isUnknownUser(error)) [rights, isKnown] = [allRights, false];
+    }
+    if (this.access.value !== before) return;
+    this.#authRevision = isKnown ? revision : undefined;
+    if (rights === undefined) return this.#signedOut("unknownCertificate");
+    this.rights.value = rights;
+    this.access.value = { kind: "signed-in", user };
+  }
+
+  /** `auth/status` needs a quorum. A serializable read does not, and fails without a token if authentication is enabled. */
+  async #findAccessByReading(): Promise<void> {
     const request = { key: btoa("\0"), count_only: true, serializable: true };
     const options = { timeoutMs: 5000 };
     const before = this.access.value;
@@ -125,9 +176,9 @@ export class Session {
       else if (before.kind === "signed-out" && before.reason !== "commonName") return;
     }
     // The user may have signed in meanwhile.
-    if (this.#api.gateway.token !== undefined) return;
+    if (this.#api.gateway.token !== undefined || (this.isCertified && this.access.value !== before)) return;
     if (found.kind === "open") this.rights.value = allRights;
-    this.access.value = found;
+    if (found.kind !== "open" || this.access.value.kind !== "open") this.access.value = found;
   }
 
   /** Throws when the member rejects the name and password. */
@@ -141,6 +192,12 @@ export class Session {
       throw error;
     });
     this.access.value = { kind: "signed-in", user: name };
+    await this.refresh();
+  }
+
+  /** Leaves the sign-in page as the user of the client certificate. */
+  async useCertificate(user: string): Promise<void> {
+    await this.#certify(user, undefined, this.access.value);
     await this.refresh();
   }
 

@@ -47,7 +47,14 @@ const table = {
     "Not completed: it was stopped, or another client changed the data first.",
     "未完成：操作被停止，或其他客户端抢先修改了数据。",
   ),
-  outcomes: both({ notDone: "Not done:", unknown: "Outcome unknown:" }, { notDone: "未执行：", unknown: "结果未知：" }),
+  outcomes: both(
+    { notDone: "Not done:", unknown: "Outcome unknown:", stopped: "Stopped:" },
+    { notDone: "未执行：", unknown: "结果未知：", stopped: "已停止：" },
+  ),
+  changedSinceShown: both(
+    "This has changed since it was shown. Check the dialog, and confirm again.",
+    "内容在显示之后已发生变化。请核对对话框后再次确认。",
+  ),
   mayBeApplied: both(
     "The change may have been applied, or may still be. Check the current state before you rely on it.",
     "该更改可能已经生效，也可能稍后生效。请先确认当前状态。",
@@ -58,6 +65,16 @@ const table = {
   // Signing in.
   signIn: both("Sign in", "登录"),
   signOut: both("Sign out", "退出登录"),
+  signInAsOther: both("Sign in as another user", "以其他用户登录"),
+  continueAs: both(
+    (user: string) => `Continue as ${user}`,
+    (user) => `以 ${user} 身份继续`,
+  ),
+  unknownCertificate: both(
+    (user: string) =>
+      `Your client certificate names the user ${user}, which does not exist. Have it added, or sign in with a password.`,
+    (user) => `你的客户端证书对应用户 ${user}，但该用户不存在。请添加该用户，或用密码登录。`,
+  ),
   signInWhy: both(
     "This cluster requires authentication. You stay signed in until you close or reload this page.",
     "该集群启用了身份验证。关闭或刷新本页后需要重新登录。",
@@ -65,10 +82,12 @@ const table = {
   signInAgain: both(
     {
       expired: "Your session has expired. Sign in again to continue.",
+      deleted: "Your session has ended, because your user has been deleted.",
       outdated: "A user or role has changed, which ends all sessions on this cluster. Sign in again to continue.",
     },
     {
       expired: "登录已过期，请重新登录后继续。",
+      deleted: "你的用户已被删除，登录随之失效。",
       outdated: "用户或角色已变更，该集群的所有登录随之失效。请重新登录后继续。",
     },
   ),
@@ -161,13 +180,30 @@ const table = {
     (count: number, shown: string) => (count === 1 ? "1 key deleted." : `${shown} keys deleted.`),
     (_, shown) => `已删除 ${shown} 个键。`,
   ),
+  allGone: both(
+    "All keys are gone. An earlier attempt or another client had already deleted some or all of them.",
+    "所有键均已删除。其中部分或全部已被先前的尝试或其他客户端删除。",
+  ),
   restNotDeleted: both("The deletion stopped before the end.", "删除中途停止。"),
   undoHow: both(
-    (revision: string) =>
-      `To undo this before the next compaction, restore revision ${revision}. Keys with a lease are not restored.`,
-    (revision) => `下一次压缩之前，恢复到修订版本 ${revision} 即可撤销。带租约的键不会恢复。`,
+    (revision: string) => `Revision ${revision} has the earlier state until the next compaction.`,
+    (revision) => `下一次压缩之前，修订版本 ${revision} 保留着此前的状态。`,
   ),
-  openRevision: both("Open that revision", "打开该修订版本"),
+  undo: both("Undo…", "撤销…"),
+  undoTitle: both(
+    (title: string) => `Undo: ${title}`,
+    (title) => `撤销：${title}`,
+  ),
+  leasedNotUndone: both(
+    (count: number | undefined): string =>
+      count === undefined
+        ? "Undo does not cover keys with a lease. This folder is too large to count them."
+        : `Undo does not cover ${count === 1 ? "1 key that has" : `${count} keys that have`} a lease. History can restore such keys one by one.`,
+    (count) =>
+      count === undefined
+        ? "撤销不包括带租约的键。该目录过大，无法清点这类键。"
+        : `撤销不包括 ${count} 个带租约的键。这类键可在“历史”中逐个恢复。`,
+  ),
   stoppedByWrites: both(
     "Another client has written to the remaining keys since they were counted, so they were not deleted. Close this dialog and try again.",
     "清点之后有人写入了其余的键，因此已停止。请关闭后重新清点。",
@@ -325,6 +361,10 @@ const table = {
   ),
   lifetime: both("Expiry", "有效期"),
   untilDeleted: both("Never expires", "直到被删除"),
+  formerLeaseEnded: both(
+    "This version had a lease, which has ended. Choose when the key is to expire.",
+    "该版本原有的租约已结束。请选择该键何时到期。",
+  ),
   asLongAsLease: both(
     (lease: string) => `Expires with lease ${lease}`,
     (lease) => `与租约 ${lease} 相同`,
@@ -548,29 +588,55 @@ const table = {
   enableAuth: both("Enable authentication…", "启用登录…"),
   disableAuth: both("Disable authentication…", "停用登录…"),
   authOnEffect: both(
-    "All clients must authenticate immediately; requests without credentials are refused. You then sign in here as root.",
-    "启用后，所有客户端立即需要用户名和密码，否则会被拒绝。你需要以 root 身份在此登录。",
+    "All clients must authenticate immediately; requests without credentials are refused.",
+    "启用后，所有客户端立即需要通过身份验证，否则会被拒绝。",
   ),
+  thenSignIn: both("You then sign in here with a password.", "此后你需要在此用密码登录。"),
+  thenCertified: both(
+    (user: string) => `Your client certificate then identifies you as ${user}.`,
+    (user) => `此后你的客户端证书会将你识别为 ${user}。`,
+  ),
+  authIsOnAlready: both("Authentication is already enabled.", "身份验证已经启用。"),
   authOffEffect: both(
     "Any client that reaches a member can then read and change everything. Users and roles are kept.",
     "停用后，能连到成员的人都可以读取和修改一切。用户和角色会保留。",
   ),
-  rootPassword: both("Password for the new user root", "为即将创建的 root 用户设置密码"),
-  rootPasswordReplaced: both(
-    "The console cannot tell whether root has a password, so it sets this one. If clients use root's password, enter that.",
-    "控制台无法得知 root 是否有密码，因此会改设为此密码。若有客户端在使用 root 的密码，请输入原密码。",
+  passwordOfNew: both(
+    (user: string) => `Password for the new user ${user}`,
+    (user) => `为即将创建的 ${user} 用户设置密码`,
   ),
+  passwordReplaced: both(
+    (user: string) => `This replaces the password of ${user}. If clients use that password, enter it.`,
+    (user) => `这会替换 ${user} 的密码。若有客户端在使用该密码，请输入原密码。`,
+  ),
+  hasNoPassword: both(
+    (user: string) => `The user ${user} was added with --no-password, and cannot get a password.`,
+    (user) => `用户 ${user} 是以 --no-password 添加的，无法设置密码。`,
+  ),
+  chooseOtherUser: both(
+    "Give the password and the root role to another user, or leave root as it is.",
+    "请把密码和 root 角色交给另一个用户，或保持 root 不变。",
+  ),
+  otherRootUser: both("User that gets the root role", "获得 root 角色的用户"),
+  passwordSetBeforeAuth: both(
+    (user: string) => `The user ${user} now has this password. It is safe to repeat the step.`,
+    (user) => `用户 ${user} 已改用此密码。可以放心重试。`,
+  ),
+  addedWithoutRoles: both(
+    (user: string) => `The user ${user} was added, but may lack some of its roles.`,
+    (user) => `已添加用户 ${user}，但可能还缺少部分角色。`,
+  ),
+  someRolesChanged: both("Some of the roles have been changed.", "部分角色已更改。"),
   repeatPassword: both("Repeat it", "再输入一次"),
   passwordsDiffer: both("The two passwords differ.", "两次输入的密码不同。"),
-  passwordTooLong: both("A password has at most 72 bytes.", "密码最多 72 字节。"),
   keepRoot: both("Leave root as it is", "保持 root 不变"),
   lockoutRisk: both(
     "If root has no password, or you do not know it, you cannot sign in as root to undo this.",
     "如果 root 没有密码或你不知道密码，将无法以 root 登录来撤销此操作。",
   ),
   authOnCertificate: both(
-    "If the members require client certificates, the console then needs one without a common name.",
-    "如果成员要求客户端证书，此后控制台需要不带通用名称的证书。",
+    "With Go etcd, the console then cannot use a client certificate that has a common name.",
+    "如果成员是 Go etcd，此后控制台不能使用带通用名称的客户端证书。",
   ),
   ownRootLost: both(
     "You are signed in as this user, and can then no longer manage users or the cluster.",
@@ -594,8 +660,8 @@ const table = {
     (user) => `为 ${user} 设置新密码`,
   ),
   passwordEffect: both(
-    "Clients that use the old one are refused as soon as they sign in again. A user that was added with --no-password stays without one.",
-    "仍使用旧密码的客户端在下次登录时会被拒绝。以 --no-password 添加的用户仍然没有密码。",
+    "Clients that use the old one are refused as soon as they sign in again.",
+    "仍使用旧密码的客户端在下次登录时会被拒绝。",
   ),
   newPassword: both("New password", "新密码"),
   deleteUser: both(

@@ -1,6 +1,8 @@
 /** All users and roles, as somebody with the root role may read them. */
 
 import type { Api, WithHeader } from "../gateway/api.js";
+import { messageOf } from "../gateway/gateway.js";
+import { WriteError } from "../gateway/write-error.js";
 import {
   type AuthStatus,
   allRights,
@@ -73,20 +75,25 @@ export async function readDirectory(api: Api, before: Directory | undefined, sig
   };
 }
 
-/**
- * Makes sure that there is a user `root` with the role of that name, as authentication needs. Without a `password`, root
- * must exist and keeps its own.
- */
-export async function ensureRoot(api: Api, password: string | undefined): Promise<void> {
-  const users = await userNames(api);
+/** Granting a role that a user has changes nothing, so this can be repeated. */
+export async function grantRootRole(api: Api, users: readonly string[]): Promise<void> {
   const { roles = [] } = await api.call<WithHeader & { readonly roles?: readonly string[] }>("auth/role/list");
-  const held = users.includes("root") ? await rolesOf(api, "root") : [];
-  if (password !== undefined) {
-    // No call tells whether a user was added with `--no-password`, and changing such a user's password has no effect.
-    if (users.includes("root")) await api.write("auth/user/delete", { name: "root" });
-    await api.write("auth/user/add", { name: "root", password });
-  }
   if (!roles.includes("root")) await api.write("auth/role/add", { name: "root" });
-  // Granting a role that the user has changes nothing.
-  for (const role of new Set(["root", ...held])) await api.write("auth/user/grant", { user: "root", role });
+  for (const user of new Set(users)) await api.write("auth/user/grant", { user, role: "root" });
+}
+
+/**
+ * Returns false, and changes nothing, for a user that was added with `--no-password`. etcd accepts a new password for such
+ * a user and ignores it, and no call tells the two kinds apart. But it decodes a hash only for a user with a password, so
+ * only for such a user is a malformed hash refused. Source: etcd server/auth/store.go, UserChangePassword.
+ */
+export async function changePassword(api: Api, name: string, password: string): Promise<boolean> {
+  try {
+    await api.write("auth/user/changepw", { name, hashedPassword: "!" });
+    return false;
+  } catch (error) {
+    if (!/password was given for no password user/.test(messageOf(error))) throw new WriteError(error, "notDone");
+  }
+  await api.write("auth/user/changepw", { name, password });
+  return true;
 }

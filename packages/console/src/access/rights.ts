@@ -2,7 +2,7 @@
 
 import { allKeys, covers, intersect, type KeyRange, mergeRanges } from "../basics/ranges.js";
 import type { Api, WithHeader } from "../gateway/api.js";
-import { Code, isCode } from "../gateway/gateway.js";
+import { Code, isCode, messageOf } from "../gateway/gateway.js";
 
 export interface Rights {
   /** Merged. */
@@ -38,13 +38,25 @@ export interface AuthStatus {
   readonly revision: string | undefined;
 }
 
-export async function readAuthStatus(api: Api, signal?: AbortSignal): Promise<AuthStatus> {
+export interface MemberAuthStatus extends AuthStatus {
+  /** Whom the member takes a request without a token for, once authentication is enabled. */
+  readonly certificateUser?: string;
+}
+
+/** The member's own state, which needs no quorum and no log entry. Undefined if it does not tell, as Go etcd does not. */
+export function readMemberAuthStatus(api: Api, signal?: AbortSignal): Promise<MemberAuthStatus | undefined> {
+  return api.gateway.read("console/access.json", { signal, timeoutMs: 5000 });
+}
+
+export async function readAuthStatus(api: Api, signal?: AbortSignal): Promise<MemberAuthStatus> {
+  const own = await readMemberAuthStatus(api, signal);
+  if (own !== undefined) return own;
   try {
     type WireStatus = WithHeader & { readonly enabled?: boolean; readonly authRevision?: string };
     const { enabled, authRevision } = await api.call<WireStatus>("auth/status", {}, signal);
     return { isEnabled: enabled === true, revision: authRevision };
   } catch (error) {
-    if (!isCode(error, Code.permissionDenied)) throw error;
+    if (!isCode(error, Code.permissionDenied) && messageOf(error) !== "user name is empty") throw error;
     return { isEnabled: true, revision: undefined };
   }
 }
@@ -75,6 +87,10 @@ export async function rightsOf(api: Api, user: string): Promise<Rights> {
   if (roles.includes("root")) return allRights;
   const permissions = (await Promise.all(roles.map((role) => permissionsOf(api, role)))).flat();
   return rightsFrom(permissions);
+}
+
+export function isUnknownUser(error: unknown): boolean {
+  return messageOf(error) === "user name not found";
 }
 
 export function rightsFrom(permissions: readonly Permission[]): Rights {

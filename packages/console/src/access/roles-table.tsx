@@ -8,7 +8,8 @@ import { useConsole, useWords } from "../context.js";
 import { notDone } from "../gateway/write-error.js";
 import { ActionDialog, textIn } from "../parts/action-dialog.js";
 import { Icon } from "../parts/icon.js";
-import type { Directory, Role } from "./directory.js";
+import { useRechecked } from "../parts/use-rechecked.js";
+import { type Directory, type Role, readDirectory } from "./directory.js";
 import { DirectorySection, type DirectoryTableProps } from "./directory-section.js";
 import { RangeName } from "./range-list.js";
 import { type Permission, permissionsOf, rightLostBy } from "./rights.js";
@@ -93,14 +94,13 @@ interface TaskDialogProps {
 function TaskDialog({ task, directory, onClose }: TaskDialogProps): JSX.Element {
   const words = useWords();
   const { api } = useConsole();
-  const call = async (path: string, request: object): Promise<void> => void (await api.write(path, request));
   switch (task.kind) {
     case "add":
       return (
         <ActionDialog
           title={words.addRole}
           confirm={words.addRole}
-          act={(form) => call("auth/role/add", { name: textIn(form, "name") })}
+          act={async (form) => void (await api.write("auth/role/add", { name: textIn(form, "name") }))}
           onClose={onClose}
         >
           <p>{words.addRoleEffect}</p>
@@ -112,43 +112,59 @@ function TaskDialog({ task, directory, onClose }: TaskDialogProps): JSX.Element 
       );
     case "permit":
       return <Permit role={task.role} directory={directory} onClose={onClose} />;
-    case "revoke": {
-      const { role, permission } = task;
-      return (
-        <ActionDialog
-          title={words.revoke}
-          confirm={words.revoke}
-          isDangerous
-          act={() => call("auth/role/revoke", { role: role.name, ...wireRange(permission.range) })}
-          onClose={onClose}
-        >
-          <p>
-            {words.permissionKinds[permission.type]} <RangeName range={permission.range} />
-          </p>
-          <Affected role={role} directory={directory} />
-        </ActionDialog>
-      );
-    }
+    case "revoke":
+      return <Remove role={task.role} permission={task.permission} directory={directory} onClose={onClose} />;
     case "delete":
-      return (
-        <ActionDialog
-          title={words.deleteRole(task.role.name)}
-          confirm={words.delete}
-          isDangerous
-          act={() => call("auth/role/delete", { role: task.role.name })}
-          onClose={onClose}
-        >
-          <ul class="ranges">
-            {task.role.permissions.map(({ type, range }) => (
-              <li key={`${range.start}-${range.end}`}>
-                {words.permissionKinds[type]} <RangeName range={range} />
-              </li>
-            ))}
-          </ul>
-          <Affected role={task.role} directory={directory} />
-        </ActionDialog>
-      );
+      return <Remove role={task.role} directory={directory} onClose={onClose} />;
   }
+}
+
+/** Revokes one permission, or deletes the role with all of them. */
+function Remove({
+  role: { name },
+  permission,
+  directory,
+  onClose,
+}: PermitProps & { readonly permission?: Permission }): JSX.Element {
+  const words = useWords();
+  const { api } = useConsole();
+  const lossIn = (each: Directory): Loss => ({
+    permissions: (each.roles.find((role) => role.name === name)?.permissions ?? []).filter(
+      ({ range }) =>
+        permission === undefined || (range.start === permission.range.start && range.end === permission.range.end),
+    ),
+    ...holdersOf(name, each),
+  });
+  const [first] = useState(directory);
+  const [loss, recheck] = useRechecked(lossIn(first));
+  const act = async (_: FormData, signal: AbortSignal): Promise<void> => {
+    recheck(lossIn(await readDirectory(api, undefined, signal)));
+    if (permission === undefined) await api.write("auth/role/delete", { role: name });
+    else await api.write("auth/role/revoke", { role: name, ...wireRange(permission.range) });
+  };
+  const [title, confirm] = permission ? [words.revoke, words.revoke] : [words.deleteRole(name), words.delete];
+  return (
+    <ActionDialog isDangerous {...{ title, confirm, act, onClose }}>
+      <ul class="ranges">
+        {loss.permissions.map(({ type, range }) => (
+          <li key={`${range.start}-${range.end}`}>
+            {words.permissionKinds[type]} <RangeName range={range} />
+          </li>
+        ))}
+      </ul>
+      <Affected {...loss} />
+    </ActionDialog>
+  );
+}
+
+interface Holders {
+  readonly holders: readonly string[];
+  /** Users that are not listed, and may hold the role. */
+  readonly moreUsers: number;
+}
+
+interface Loss extends Holders {
+  readonly permissions: readonly Permission[];
 }
 
 interface PermitProps {
@@ -178,7 +194,7 @@ function Permit({ role, directory, onClose }: PermitProps): JSX.Element {
   const loss = lost && words.rightLost(words.permissionKinds[lost], showKey(key) || words.allKeys);
   return (
     <ActionDialog title={words.permitTo(role.name)} confirm={words.permit} {...{ loss, act, onClose }}>
-      <Affected role={role} directory={directory} />
+      <Affected {...holdersOf(role.name, directory)} />
       <label class="field">
         <span>{words.permissions}</span>
         <select value={type} onChange={({ currentTarget }) => setType(currentTarget.value as Permission["type"])}>
@@ -224,9 +240,12 @@ function wireRange({ start, end }: KeyRange): { readonly key: string; readonly r
   return { key: btoa(start), range_end: btoa(end) };
 }
 
-function Affected({ role, directory: { users, moreUsers } }: Omit<PermitProps, "onClose">): JSX.Element {
+function holdersOf(role: string, { users, moreUsers }: Directory): Holders {
+  return { holders: users.filter(({ roles }) => roles.includes(role)).map(({ name }) => name), moreUsers };
+}
+
+function Affected({ holders, moreUsers }: Holders): JSX.Element {
   const words = useWords();
-  const holders = users.filter(({ roles }) => roles.includes(role.name)).map(({ name }) => name);
   return (
     <p>
       {(holders.length > 0 || moreUsers === 0) && words.affected(holders.join(", "))}{" "}

@@ -4,8 +4,10 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useCell } from "../basics/cell.js";
 import { useConsole, useWords } from "../context.js";
+import { notDone } from "../gateway/write-error.js";
 import { ActionDialog, textIn } from "../parts/action-dialog.js";
-import type { Directory, User } from "./directory.js";
+import type { Summarize } from "../parts/use-action.js";
+import { changePassword, type Directory, type User } from "./directory.js";
 import { DirectorySection, type DirectoryTableProps } from "./directory-section.js";
 import { RangeList } from "./range-list.js";
 
@@ -79,9 +81,10 @@ interface UserTaskProps {
 function AddUser({ directory, onClose }: { readonly directory: Directory; readonly onClose: () => void }): JSX.Element {
   const words = useWords();
   const { api } = useConsole();
-  const add = async (form: FormData): Promise<void> => {
+  const add = async (form: FormData, _: AbortSignal, summarize: Summarize): Promise<void> => {
     const name = textIn(form, "name");
     await api.write("auth/user/add", { name, password: String(form.get("password")) });
+    summarize({ text: words.addedWithoutRoles(name), doneCount: 1 });
     for (const role of form.getAll("role")) await api.write("auth/user/grant", { user: name, role });
   };
   return (
@@ -104,14 +107,18 @@ function UserRoles({ directory, user, onClose }: UserTaskProps & { readonly dire
   const { api } = useConsole();
   const isOwn = useIsSignedInAs(user);
   const [keepsRoot, setKeepsRoot] = useState(true);
-  const change = async (form: FormData): Promise<void> => {
+  const change = async (form: FormData, _: AbortSignal, summarize: Summarize): Promise<void> => {
+    const write = async (path: string, request: object): Promise<void> => {
+      await api.write(path, request);
+      summarize({ text: words.someRolesChanged, doneCount: 1 });
+    };
     const wanted = form.getAll("role").map(String);
     for (const role of wanted) {
-      if (!user.roles.includes(role)) await api.write("auth/user/grant", { user: user.name, role });
+      if (!user.roles.includes(role)) await write("auth/user/grant", { user: user.name, role });
     }
     // Without the root role, the user could revoke no further one.
     for (const role of user.roles.toSorted((a, b) => Number(a === "root") - Number(b === "root"))) {
-      if (!wanted.includes(role)) await api.write("auth/user/revoke", { name: user.name, role });
+      if (!wanted.includes(role)) await write("auth/user/revoke", { name: user.name, role });
     }
   };
   return (
@@ -166,7 +173,8 @@ function Password({ user, onClose }: UserTaskProps): JSX.Element {
       title={words.passwordOf(user.name)}
       confirm={words.save}
       act={async (form) => {
-        await api.write("auth/user/changepw", { name: user.name, password: String(form.get("password")) });
+        if (!(await changePassword(api, user.name, textIn(form, "password"))))
+          throw notDone(words.hasNoPassword(user.name));
       }}
       onClose={onClose}
     >

@@ -87,6 +87,9 @@ export interface NewValue {
   readonly lease: string;
 }
 
+/** Without a value, the key is deleted. */
+export type GuardedWrite = Unchanged & { readonly value: ByteText | undefined; readonly lease: string };
+
 /** `current` is what stood in the way; undefined when the key is not there. */
 export type WriteResult =
   | { readonly kind: "written"; readonly revision: number }
@@ -189,17 +192,26 @@ export class Api {
   }
 
   /** All of one revision, in the order of the keys asked for. At most as many as a transaction may hold. */
-  async getAll(keys: readonly ByteText[], signal?: AbortSignal): Promise<readonly (KeyValue | undefined)[]> {
-    const success = keys.map((key) => ({ request_range: { key: btoa(key) } }));
+  async getAll(
+    keys: readonly ByteText[],
+    signal?: AbortSignal,
+    revision = 0,
+  ): Promise<readonly (KeyValue | undefined)[]> {
+    const success = keys.map((key) => ({ request_range: { key: btoa(key), revision } }));
     const { responses = [] } = await this.call<WireTxn>("kv/txn", { success }, signal);
     return keys.map((_, index) => readRange(responses[index]?.response_range ?? {}).kvs[0]);
   }
 
   /** Writes all entries, or none if one of the keys has changed. An entry without a value is deleted. */
-  async putAll(
-    entries: readonly (Unchanged & { readonly value: ByteText | undefined; readonly lease: string })[],
+  async putAll(entries: readonly GuardedWrite[], conditions: Conditions = {}): Promise<boolean> {
+    return (await this.commit(entries, conditions)) !== undefined;
+  }
+
+  /** As `putAll`, but returns the revision of the write; undefined if there was none. */
+  async commit(
+    entries: readonly GuardedWrite[],
     { unchanged = [], unwritten }: Conditions = {},
-  ): Promise<boolean> {
+  ): Promise<number | undefined> {
     const response = await this.write<WireTxn>("kv/txn", {
       compare: [...[...entries, ...unchanged].map(isUnchanged), ...(unwritten ? [isUnwritten(unwritten)] : [])],
       success: entries.map(({ key, value, lease }) =>
@@ -208,7 +220,7 @@ export class Api {
           : { request_put: { key: btoa(key), value: btoa(value), lease } },
       ),
     });
-    return response.succeeded === true;
+    return response.succeeded === true ? Number(response.header?.revision ?? 0) : undefined;
   }
 
   /** Writes unless somebody was faster. */
@@ -234,17 +246,21 @@ export class Api {
   }
 
   /**
-   * Deletes what lies in the range if nothing in it was written after `revision`. Returns how many keys that were;
-   * undefined when something was.
+   * Deletes what lies in the range if nothing in it was written after `revision`. Returns how many keys that were,
+   * and the revision of their deletion; undefined when something was.
    */
-  async deleteRange({ start, end }: KeyRange, revision: number): Promise<number | undefined> {
+  async deleteRange(
+    { start, end }: KeyRange,
+    revision: number,
+  ): Promise<{ readonly count: number; readonly revision: number } | undefined> {
     const range = { key: btoa(start), range_end: btoa(end) };
     const response = await this.write<WireTxn>("kv/txn", {
       compare: [isUnwritten({ range: { start, end }, revision })],
       success: [{ request_delete_range: range }],
     });
     if (response.succeeded !== true) return undefined;
-    return Number(response.responses?.[0]?.response_delete_range?.deleted ?? 0);
+    const count = Number(response.responses?.[0]?.response_delete_range?.deleted ?? 0);
+    return { count, revision: Number(response.header?.revision ?? 0) };
   }
 
   /** The TTL with which a lease was granted; undefined when it does not exist. */

@@ -26,11 +26,12 @@ const refusals: readonly number[] = [
   Code.unauthenticated,
 ];
 
-/** Refusals that etcd reports as UNAVAILABLE. The request has not been proposed. */
+/** Refusals that etcd reports as UNAVAILABLE or UNKNOWN. The request has not been proposed. */
 const refusalMessages: readonly string[] = [
   "etcdserver: no leader",
   "etcdserver: unhealthy cluster",
   "etcdserver: rpc not supported for learner",
+  "bcrypt: password length exceeds 72 bytes",
 ];
 
 function outcomeOf(cause: unknown): FailedOutcome {

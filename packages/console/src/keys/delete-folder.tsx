@@ -8,15 +8,14 @@ import { useState } from "preact/hooks";
 import { type ByteText, parseKey, showKey } from "../basics/bytes.js";
 import { useCell } from "../basics/cell.js";
 import { formatNumber } from "../basics/format.js";
-import { useConsole, useWords } from "../context.js";
+import { type Summary, useConsole, useWords } from "../context.js";
 import { prefixRange } from "../gateway/api.js";
+import { ActionResult } from "../parts/action-result.js";
 import { Dialog } from "../parts/dialog.js";
-import { Failure } from "../parts/notice.js";
-import { Outcome } from "../parts/outcome.js";
+import { Failure, Notice } from "../parts/notice.js";
 import { useAction } from "../parts/use-action.js";
 import { useRequest } from "../parts/use-request.js";
-import { type Deleted, deleteInSteps } from "./delete-in-steps.js";
-import { UndoHint } from "./undo-hint.js";
+import { countLeased, type Deleted, deleteInSteps } from "./delete-in-steps.js";
 
 /** Above so many keys, the prefix has to be typed. */
 const typedAbove = 1;
@@ -33,27 +32,53 @@ export function DeleteFolder({
   const language = useCell(preferences.language);
   const action = useAction(`${words.delete} ${showKey(prefix)}…`);
   const [typed, setTyped] = useState("");
-  const [deleted, setDeleted] = useState<Deleted>();
-  const { error, isPending } = action;
+  const { isPending, outcome } = action;
+  const range = prefixRange(prefix);
   const counted = useRequest(
     async (signal) => {
-      const { count, revision } = await api.range({ ...prefixRange(prefix), limit: 1, keysOnly: true }, signal);
-      return { count, revision };
+      const page = await api.range({ ...range, limit: 1, keysOnly: true }, signal);
+      return { ...page, leasedCount: await countLeased(api, range, page, signal) };
     },
     [api, prefix],
   );
-  const close = isPending ? action.stop : onClose;
-  const { count = 0, revision = 0 } = counted.value ?? {};
-  const run = (): void =>
-    action.run((signal) => deleteInSteps(api, prefixRange(prefix), { revision, signal }, setDeleted));
-  const isConfirmed = count <= typedAbove || parseKey(typed) === prefix;
+  const close = (): void => {
+    if (isPending) return action.stop();
+    action.dismiss();
+    onClose();
+  };
+  const { count = 0, revision = 0, leasedCount } = counted.value ?? {};
   const shownCount = formatNumber(count, language);
+  const summaryOf = ({ count: doneCount, state, undo }: Deleted): Summary => {
+    const isShort = state === "done" && doneCount < count;
+    const done = isShort ? words.allGone : words.deletedCount(doneCount, formatNumber(doneCount, language));
+    const rest = { done: "", overtaken: ` ${words.stoppedByWrites}`, running: ` ${words.restNotDeleted}` }[state];
+    // An earlier attempt whose response was lost may have deleted what this one has not.
+    const earlier = doneCount < count ? outcome?.summary?.undo : undefined;
+    return {
+      text: done + rest,
+      doneCount,
+      undo: earlier ? { ...(undo ?? earlier), revision: earlier.revision } : undo,
+    };
+  };
+  const run = (): void =>
+    action.run((signal, summarize) => {
+      summarize(outcome?.summary);
+      return deleteInSteps(api, range, { revision, signal }, (deleted) => summarize(summaryOf(deleted)));
+    });
+  const isConfirmed = count <= typedAbove || parseKey(typed) === prefix;
+  // It can be tried again until a step is known to have been applied or overtaken.
+  const isAsking = action.doneCount === 0 && (outcome === undefined || outcome.error !== undefined);
   return (
     <Dialog title={words.deleteFolder} onClose={close}>
       <p class="mono">{showKey(prefix)}…</p>
-      {counted.error !== undefined && <Failure error={counted.error} />}
-      {counted.value !== undefined && deleted === undefined && <p>{words.willDelete(count, shownCount)}</p>}
-      {deleted === undefined && count > typedAbove && (
+      {counted.error !== undefined && <Failure error={counted.error} retry={counted.again} />}
+      {counted.value !== undefined && isAsking && (
+        <>
+          <p>{words.willDelete(count, shownCount)}</p>
+          {leasedCount !== 0 && <Notice kind="past">{words.leasedNotUndone(leasedCount)}</Notice>}
+        </>
+      )}
+      {isAsking && count > typedAbove && (
         <label class="field">
           <span>{words.typeToConfirm}</span>
           <input
@@ -64,15 +89,10 @@ export function DeleteFolder({
           />
         </label>
       )}
-      {isPending && <progress max={count} value={deleted?.count ?? 0} aria-label={words.deleting} />}
-      {!isPending && (deleted !== undefined || error !== undefined) && (
-        <Outcome kind={deleted?.state === "done" ? "good" : "past"} error={error}>
-          {deleted !== undefined && <Result deleted={deleted} />}
-          <UndoHint prefix={prefix} revision={revision} onLeave={onClose} />
-        </Outcome>
-      )}
+      {isPending && <progress max={count} value={action.doneCount} aria-label={words.deleting} />}
+      {outcome !== undefined && <ActionResult outcome={outcome} onUndo={onClose} />}
       <div class="actions">
-        {deleted === undefined && (
+        {isAsking && (
           <button
             type="button"
             class="button danger filled"
@@ -83,20 +103,9 @@ export function DeleteFolder({
           </button>
         )}
         <button type="button" class="button" onClick={close}>
-          {isPending ? words.stop : deleted === undefined ? words.cancel : words.close}
+          {isPending ? words.stop : isAsking ? words.cancel : words.close}
         </button>
       </div>
     </Dialog>
-  );
-}
-
-function Result({ deleted: { count, state } }: { readonly deleted: Deleted }): JSX.Element {
-  const words = useWords();
-  const language = useCell(useConsole().preferences.language);
-  return (
-    <p>
-      {words.deletedCount(count, formatNumber(count, language))} {state === "overtaken" && words.stoppedByWrites}
-      {state === "running" && words.restNotDeleted}
-    </p>
   );
 }

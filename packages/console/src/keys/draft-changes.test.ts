@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { afterConflict, afterRename, lifetimeOf, offeredLease } from "./draft-changes.js";
+import { afterConflict, afterRename, lifetimeOf, offeredLeases } from "./draft-changes.js";
 
 const entry = (lease: string) => ({ key: "a", value: "v", lease });
 const draftOf = (current) => ({ name: "a", lifetime: lifetimeOf(current), origin: current, base: current });
@@ -13,10 +13,16 @@ test("a new key does not keep the lease of the key whose name it had before", ()
   expect(afterRename({ ...taken, lifetime: minute }, "b").lifetime).toEqual(minute);
 });
 
+test("the lease of a restored version is offered beside the present one, whichever is selected", () => {
+  const draft = { ...draftOf(entry("7")), formerLease: "8" };
+  expect(offeredLeases(draft)).toEqual(["7", "8"]);
+  expect(offeredLeases({ ...draft, lifetime: { kind: "lease", id: "8" } })).toEqual(["7", "8"]);
+});
+
 test("the lease of a deleted key stays visible, whether or not it is selected", () => {
   const deleted = conflict(draftOf(entry("7")), undefined);
-  expect([deleted.lifetime, offeredLease(deleted)]).toEqual([{ kind: "lease", id: "7" }, "7"]);
-  expect(offeredLease({ ...deleted, lifetime: minute })).toBe("7");
+  expect([deleted.lifetime, offeredLeases(deleted)]).toEqual([{ kind: "lease", id: "7" }, ["7"]]);
+  expect(offeredLeases({ ...deleted, lifetime: minute })).toEqual(["7"]);
 });
 
 test("a key that is deleted and created again gets its new lease, or none", () => {

@@ -19,7 +19,14 @@ export function afterRename({ lifetime }: Draft, name: string): Partial<Draft> {
   return { name, origin: undefined, base: undefined, hasConflict: false, lifetime: own };
 }
 
-/** The lease to offer as an expiry; "0" = none. A selected lease stays visible when the key has been deleted. */
-export function offeredLease({ lifetime, base, origin }: Draft): string {
-  return lifetime.kind === "lease" ? lifetime.id : ((base ?? origin)?.lease ?? "0");
+/** The leases to offer as an expiry. A selected lease stays visible when the key has been deleted. */
+export function offeredLeases({ lifetime, base, origin, formerLease = "0" }: Draft): readonly string[] {
+  const own = lifetime.kind === "lease" && lifetime.id !== formerLease ? lifetime.id : ((base ?? origin)?.lease ?? "0");
+  return [...new Set([own, formerLease])].filter((id) => id !== "0");
+}
+
+/** The lease of the version that is restored turns out to have ended. */
+export function afterFormerLeaseEnded({ lifetime, formerLease }: Draft): Partial<Draft> {
+  const isSelected = lifetime.kind === "lease" && lifetime.id === formerLease;
+  return { formerLease: undefined, lifetime: isSelected ? { kind: "forever" } : lifetime };
 }

@@ -22,6 +22,8 @@ export interface Draft {
   /** Undefined until the user chooses one. */
   readonly syntax: Syntax | undefined;
   readonly lifetime: Lifetime;
+  /** The lease of the version that is restored, unless it has ended. */
+  readonly formerLease?: string | undefined;
   /** The key that the text was made from; undefined for no such key. */
   readonly origin: KeyValue | undefined;
   /** What must still be there when it is written. After a conflict it is the other client's version. */

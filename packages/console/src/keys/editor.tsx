@@ -18,11 +18,12 @@ import { isOutcomeUnknown } from "../gateway/write-error.js";
 import { ConsentBox, useConsent } from "../parts/consent.js";
 import { Notice } from "../parts/notice.js";
 import { Outcome } from "../parts/outcome.js";
+import { useRequest } from "../parts/use-request.js";
 import { DiffView } from "../values/diff-view.js";
 import { editableText } from "../values/text-edit.js";
 import type { Words } from "../words.js";
 import type { Draft } from "./draft.js";
-import { afterConflict, afterRename, lifetimeOf, offeredLease } from "./draft-changes.js";
+import { afterConflict, afterFormerLeaseEnded, afterRename, lifetimeOf, offeredLeases } from "./draft-changes.js";
 import { LifetimeChoice } from "./lifetime.js";
 import { useDraft } from "./use-draft.js";
 import { useWrite } from "./use-write.js";
@@ -32,8 +33,8 @@ export interface EditorProps {
   readonly current: KeyValue | undefined;
   /** The key, or what a new one's name begins with. */
   readonly name: ByteText;
-  /** What to begin with instead of the current value. */
-  readonly draft?: ByteText | undefined;
+  /** An earlier version to begin with instead of the current value. */
+  readonly draft?: KeyValue | undefined;
   /** The address of the page, under which an unfinished edit is kept. */
   readonly address: string;
   readonly onDone: (key: ByteText) => void;
@@ -43,7 +44,8 @@ export interface EditorProps {
 export function Editor(props: EditorProps): JSX.Element {
   const { current, name, address, onDone, onCancel } = props;
   const words = useWords();
-  const separator = useConsole().preferences.separator.value;
+  const { api, preferences } = useConsole();
+  const separator = preferences.separator.value;
   const { draft, change, forget } = useDraft(address, () => firstDraft(props));
   const { text, lifetime, origin, base, hasConflict } = draft;
   const [wantsReview, setReviewed] = useState(props.draft !== undefined);
@@ -58,6 +60,14 @@ export function Editor(props: EditorProps): JSX.Element {
     { key, value, lifetime, modRevision: base?.modRevision ?? 0 },
     { onWritten: forget, onDone: () => onDone(key), onConflict: (now) => change(afterConflict(draft, now)) },
   );
+  const [formerLease = "0"] = useState(draft.formerLease);
+  const { value: hasLeaseEnded } = useRequest(
+    async (signal) => formerLease !== "0" && (await api.grantedTtl(formerLease, signal)) === undefined,
+    [api],
+  );
+  useLayoutEffect(() => {
+    if (hasLeaseEnded) change(afterFormerLeaseEnded(draft));
+  }, [hasLeaseEnded]);
   const overwrite = useConsent(hasConflict ? `${draft.name} ${base?.modRevision}` : undefined);
   const submit = (event: Event): void => {
     event.preventDefault();
@@ -85,7 +95,12 @@ export function Editor(props: EditorProps): JSX.Element {
         />
       )}
       {isReviewed && <Review draft={draft} value={value} syntax={syntax} check={check} />}
-      <LifetimeChoice lifetime={lifetime} lease={offeredLease(draft)} onChange={(each) => change({ lifetime: each })} />
+      {hasLeaseEnded && <Notice kind="past">{words.formerLeaseEnded}</Notice>}
+      <LifetimeChoice
+        lifetime={lifetime}
+        leases={offeredLeases(draft)}
+        onChange={(each) => change({ lifetime: each })}
+      />
       {hasConflict && isReviewed && <ConsentBox consent={overwrite} label={overwriteLabel(draft, words)} />}
       {error !== undefined && <WriteFailure error={error} draft={draft} />}
       <Actions
@@ -199,7 +214,7 @@ function contentOf(original: ByteText): Pick<Draft, "original" | "text"> {
 }
 
 function firstDraft({ current, name, draft }: EditorProps): Draft {
-  const content = contentOf(draft ?? current?.value ?? "");
+  const content = contentOf((draft ?? current)?.value ?? "");
   // A value that is JSON or YAML is still checked as that when the edit has broken it.
   const guess = guessSyntax(name, content.text ?? "");
   const syntax = current === undefined || guess === "text" ? undefined : guess;
@@ -207,7 +222,8 @@ function firstDraft({ current, name, draft }: EditorProps): Draft {
     ...content,
     name: showKey(name),
     syntax,
-    lifetime: lifetimeOf(current),
+    lifetime: lifetimeOf(current ?? draft),
+    formerLease: draft?.lease,
     origin: current,
     base: current,
     hasConflict: false,

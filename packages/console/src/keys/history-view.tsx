@@ -20,7 +20,7 @@ export interface HistoryViewProps {
   /** What has been done to it since somebody looks at it, the last on top. */
   readonly changes: readonly Moment[];
   /** Undefined for who may not write. */
-  readonly onRestore: ((value: ByteText) => void) | undefined;
+  readonly onRestore: ((entry: KeyValue) => void) | undefined;
 }
 
 export function HistoryView({ name, current, changes, onRestore }: HistoryViewProps): JSX.Element {
@@ -150,7 +150,7 @@ interface ComparisonProps {
   readonly moments: readonly Moment[];
   readonly shown: Moment;
   readonly current: KeyValue | undefined;
-  readonly onRestore: ((value: ByteText) => void) | undefined;
+  readonly onRestore: ((entry: KeyValue) => void) | undefined;
   /** There may be older ones than `moments`. */
   readonly isWaiting: boolean;
 }
@@ -184,7 +184,7 @@ function Comparison({ moments, shown, current, onRestore, isWaiting }: Compariso
           </select>
         </label>
         {onRestore !== undefined && typeof restorable === "object" && !isNow && (
-          <button type="button" class="button" onClick={() => onRestore(restorable.value)}>
+          <button type="button" class="button" onClick={() => onRestore(restorable)}>
             {entry === undefined ? words.restoreDeleted : words.restore}
           </button>
         )}

@@ -29,7 +29,7 @@ import { useKey } from "./use-key.js";
 type Task =
   | { readonly kind: "look" | "delete" | "history" | "copy" | "rename" }
   /** Undefined: begins with the current value. */
-  | { readonly kind: "edit"; readonly draft: ByteText | undefined };
+  | { readonly kind: "edit"; readonly draft: KeyValue | undefined };
 
 const look: Task = { kind: "look" };
 
@@ -65,7 +65,7 @@ export function KeyView({ name, at, isWritten, onWritten }: KeyViewProps): JSX.E
     onWritten(name);
     done();
   };
-  const edit = (draft: ByteText | undefined): void => {
+  const edit = (draft: KeyValue | undefined): void => {
     drafts.delete(address);
     setTask({ kind: "edit", draft });
   };
@@ -176,7 +176,7 @@ function Actions({ current, lost, isWritable, task, onTask }: ActionsProps): JSX
         </button>
       )}
       {isWritable && current === undefined && lost !== undefined && (
-        <button type="button" class="button primary" onClick={() => onTask({ kind: "edit", draft: lost.value })}>
+        <button type="button" class="button primary" onClick={() => onTask({ kind: "edit", draft: lost })}>
           {words.putBack}
         </button>
       )}

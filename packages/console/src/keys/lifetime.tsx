@@ -8,27 +8,33 @@ import type { Lifetime } from "./draft.js";
 
 export interface LifetimeChoiceProps {
   readonly lifetime: Lifetime;
-  /** The lease that the key may keep; "0" = none. */
-  readonly lease: string;
+  /** The leases that the key may keep or get back. */
+  readonly leases: readonly string[];
   readonly onChange: (lifetime: Lifetime) => void;
 }
 
 const secondsFirst = "60";
 
-export function LifetimeChoice({ lifetime, lease, onChange }: LifetimeChoiceProps): JSX.Element {
+export function LifetimeChoice({ lifetime, leases, onChange }: LifetimeChoiceProps): JSX.Element {
   const words = useWords();
-  const radio = (kind: Lifetime["kind"], chosen: Lifetime, label: string): JSX.Element => (
-    <label class="tick">
-      <input type="radio" name="lifetime" checked={lifetime.kind === kind} onChange={() => onChange(chosen)} />
+  const radio = (isChosen: boolean, chosen: Lifetime, label: string): JSX.Element => (
+    <label key={label} class="tick">
+      <input type="radio" name="lifetime" checked={isChosen} onChange={() => onChange(chosen)} />
       {label}
     </label>
   );
   return (
     <fieldset class="lifetime">
       <legend>{words.lifetime}</legend>
-      {radio("forever", { kind: "forever" }, words.untilDeleted)}
-      {lease !== "0" && radio("lease", { kind: "lease", id: lease }, words.asLongAsLease(formatId(lease)))}
-      {radio("seconds", { kind: "seconds", seconds: secondsFirst }, words.endsAfter)}
+      {radio(lifetime.kind === "forever", { kind: "forever" }, words.untilDeleted)}
+      {leases.map((id) =>
+        radio(
+          lifetime.kind === "lease" && lifetime.id === id,
+          { kind: "lease", id },
+          words.asLongAsLease(formatId(id)),
+        ),
+      )}
+      {radio(lifetime.kind === "seconds", { kind: "seconds", seconds: secondsFirst }, words.endsAfter)}
       {lifetime.kind === "seconds" && (
         <label class="seconds">
           <input

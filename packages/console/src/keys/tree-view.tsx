@@ -4,8 +4,8 @@ import type { ComponentChildren, CSSProperties, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { formatNumber } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
+import { messageOf } from "../gateway/gateway.js";
 import { Icon } from "../parts/icon.js";
-import { Failure } from "../parts/notice.js";
 import { VirtualRows } from "../parts/virtual-rows.js";
 import { type Place, placeOf } from "../place.js";
 import type { KeyTree, Row } from "./key-tree.js";
@@ -174,7 +174,14 @@ function TreeRow({ row, isCurrent, tree, onClick }: TreeRowProps): JSX.Element {
         {error === undefined ? (
           <span class="quiet-text">{words.loading}</span>
         ) : (
-          <Failure error={error} retry={retry} />
+          <>
+            <span class="tree-failure" role="alert" title={messageOf(error)}>
+              {messageOf(error)}
+            </span>
+            <button type="button" class="link" onClick={retry}>
+              {words.tryAgain}
+            </button>
+          </>
         )}
       </div>
     );

@@ -12,6 +12,7 @@ import { ActionDialog } from "../parts/action-dialog.js";
 import { Failure } from "../parts/notice.js";
 import { Table } from "../parts/table.js";
 import { usePolled } from "../parts/use-polled.js";
+import { useRechecked } from "../parts/use-rechecked.js";
 import { useRequest } from "../parts/use-request.js";
 import { addressOf } from "../place.js";
 import { type Lease, type LeaseList, readLease, readLeases, searchedLeasesMax } from "./lease-list.js";
@@ -206,18 +207,23 @@ function LeaseTable({ leases, onRevoke }: RevokeProps & { readonly leases: reado
   );
 }
 
-/** Reads the lease again, to show the keys that it has now. */
+/** Reads the lease again, to show the keys that it has now, and once more on confirmation. */
 function RevokeLease({ id, onClose }: { readonly id: string; readonly onClose: () => void }): JSX.Element {
   const words = useWords();
   const { api } = useConsole();
-  const { value: lease, error, isWaiting } = useRequest((signal) => readLease(api, id, signal), [api, id]);
+  const { value, error, isWaiting } = useRequest((signal) => readLease(api, id, signal), [api, id]);
+  const [keys, recheck] = useRechecked(value?.keys);
+  const lease = value && { ...value, keys };
   return (
     <ActionDialog
       title={`${words.lease} ${formatId(id)}`}
       confirm={words.endLease}
       isDangerous
       isReady={lease !== undefined}
-      act={async () => {
+      act={async (_, signal) => {
+        const now = await readLease(api, id, signal);
+        // The member refuses to revoke a lease that has ended, and says so.
+        if (now !== undefined) recheck(now.keys);
         await api.write("lease/revoke", { ID: id });
       }}
       onClose={onClose}

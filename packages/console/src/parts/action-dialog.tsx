@@ -3,10 +3,10 @@
 import type { ComponentChildren, JSX } from "preact";
 
 import { useWords } from "../context.js";
+import { ActionResult } from "./action-result.js";
 import { ConsentBox, useConsent } from "./consent.js";
 import { Dialog } from "./dialog.js";
-import { Outcome } from "./outcome.js";
-import { useAction } from "./use-action.js";
+import { type Summarize, useAction } from "./use-action.js";
 
 export interface ActionDialogProps {
   readonly title: string;
@@ -17,8 +17,8 @@ export interface ActionDialogProps {
   readonly isReady?: boolean;
   /** What would be lost besides what the title says. The user has to agree to it separately. */
   readonly loss?: string | undefined;
-  /** Gets what was filled in. The dialog shows why not when it throws. */
-  readonly act: (form: FormData, signal: AbortSignal) => Promise<void>;
+  /** Gets what was filled in. The dialog shows why not when it throws, and the summary of the steps before. */
+  readonly act: (form: FormData, signal: AbortSignal, summarize: Summarize) => Promise<void>;
   /** When it is done; without it the dialog closes. */
   readonly onDone?: () => void;
   readonly onClose: () => void;
@@ -28,10 +28,19 @@ export interface ActionDialogProps {
 export function ActionDialog(props: ActionDialogProps): JSX.Element {
   const { title, confirm, isDangerous = false, isReady = true, act, onClose, onDone = onClose, children } = props;
   const words = useWords();
-  const { run, stop, isPending, error } = useAction(title);
+  const { run, stop, dismiss, isPending, outcome } = useAction(title);
   const consent = useConsent(props.loss);
-  const submit = (form: FormData): void => run(async (signal) => void (await act(form, signal)), onDone);
-  const close = isPending ? stop : onClose;
+  const submit = (form: FormData): void =>
+    run(async (signal, summarize) => {
+      await act(form, signal, summarize);
+      summarize(undefined);
+      return true;
+    }, onDone);
+  const close = (): void => {
+    if (isPending) return stop();
+    dismiss();
+    onClose();
+  };
   return (
     <Dialog title={title} onClose={close}>
       <form
@@ -46,7 +55,7 @@ export function ActionDialog(props: ActionDialogProps): JSX.Element {
             <p>{props.loss}</p>
           </ConsentBox>
         )}
-        {error !== undefined && <Outcome error={error} />}
+        {outcome?.error !== undefined && <ActionResult outcome={outcome} />}
         <div class="actions">
           <button
             type="submit"

@@ -37,16 +37,23 @@ export function failureKind(error: unknown): NoticeProps["kind"] {
   return isOutcomeUnknown(error) ? "past" : "bad";
 }
 
-export function FailureText({ error }: { readonly error: unknown }): JSX.Element {
+export interface FailureTextProps {
+  readonly error: unknown;
+  /** Earlier steps of the action have taken effect. */
+  readonly isPartial?: boolean;
+}
+
+export function FailureText({ error, isPartial = false }: FailureTextProps): JSX.Element {
   const words = useWords();
   const cause = causeOf(error);
   const isUnknown = isOutcomeUnknown(error);
   // A write that the user stopped waiting for is also reported as unavailable, although the member may be well.
   const hasAdvice = cause !== undefined && !(isUnknown && cause === "unavailable");
+  const label = error instanceof WriteError ? words.outcomes[error.outcome] : words.failed;
   return (
     <>
       <p>
-        <b>{error instanceof WriteError ? words.outcomes[error.outcome] : words.failed}</b> {messageOf(error)}
+        <b>{isPartial && !isUnknown ? words.outcomes.stopped : label}</b> {messageOf(error)}
       </p>
       {hasAdvice && <p>{words.advice[cause]}</p>}
       {isUnknown && <p>{words.mayBeApplied}</p>}

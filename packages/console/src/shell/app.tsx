@@ -16,7 +16,7 @@ import { Mark } from "../parts/icon.js";
 import { addressOf, home, type Place } from "../place.js";
 import type { Words } from "../words.js";
 import { HealthStatus, StaleNotice } from "./health-status.js";
-import { Outcomes } from "./outcomes.js";
+import { Outcomes, UndoDialog } from "./outcomes.js";
 import { PreferenceMenu } from "./preference-menu.js";
 import { RevisionControl } from "./revision-control.js";
 import { SignIn } from "./sign-in.js";
@@ -62,6 +62,7 @@ export function App(): JSX.Element {
         // A page starts afresh when authentication is switched or the cluster is restored.
         <Page key={`${access.kind} ${generation}`} place={place} />
       )}
+      {access.kind !== "signed-out" && <UndoDialog key={generation} />}
     </div>
   );
 }

@@ -62,7 +62,7 @@ export function PreferenceMenu(): JSX.Element {
         </fieldset>
         {access.kind === "signed-in" && (
           <button type="button" class="button" onClick={signOut}>
-            {words.signOut}
+            {session.isCertified ? words.signInAsOther : words.signOut}
           </button>
         )}
       </div>

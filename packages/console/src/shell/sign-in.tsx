@@ -15,6 +15,7 @@ export function SignIn({ reason }: { readonly reason: SignedOutReason | undefine
   const words = useWords();
   const { api, session } = useConsole();
   const { cluster, findings } = useCell(session.health.state);
+  const certificateUser = useCell(session.certificateUser);
   const [error, setError] = useState<unknown>();
   const [isWaiting, setWaiting] = useState(false);
   const submit = async (form: HTMLFormElement): Promise<void> => {
@@ -37,7 +38,14 @@ export function SignIn({ reason }: { readonly reason: SignedOutReason | undefine
         }}
       >
         <h1>{words.signIn}</h1>
-        <p>{reason === "expired" || reason === "outdated" ? words.signInAgain[reason] : words.signInWhy}</p>
+        <p>
+          {reason === "expired" || reason === "outdated" || reason === "deleted"
+            ? words.signInAgain[reason]
+            : words.signInWhy}
+        </p>
+        {reason === "unknownCertificate" && (
+          <Notice kind="past">{words.unknownCertificate(certificateUser ?? "")}</Notice>
+        )}
         {reason === "commonName" && <Notice kind="bad">{words.advice.commonName}</Notice>}
         {api.isLeaderless && <Notice kind="past">{words.signInNeedsQuorum}</Notice>}
         <label class="field">
@@ -52,6 +60,11 @@ export function SignIn({ reason }: { readonly reason: SignedOutReason | undefine
         <button type="submit" class="button primary" disabled={isWaiting || reason === "commonName"}>
           {words.signIn}
         </button>
+        {certificateUser !== undefined && reason !== "unknownCertificate" && (
+          <button type="button" class="button" onClick={() => void session.useCertificate(certificateUser)}>
+            {words.continueAs(certificateUser)}
+          </button>
+        )}
       </form>
       {cluster !== undefined && findings.some(isCurrent) && (
         <div class="cluster">

@@ -1,8 +1,8 @@
 /** The keys that an import, a restore or a copy would change. Each opens to show its difference. */
 
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { decodeText, showKey } from "../basics/bytes.js";
+import { type ByteText, decodeText, showKey } from "../basics/bytes.js";
 import { formatId } from "../basics/format.js";
 import { useWords } from "../context.js";
 import { Notice } from "../parts/notice.js";
@@ -49,13 +49,18 @@ function Group({ changes }: { readonly changes: readonly ListedChange[] }): JSX.
   );
 }
 
+function previewOf(value: ByteText = ""): ComponentChildren {
+  return spelledOut(beginningOf(value) ?? "", { namesOuterSpaces: true });
+}
+
 function ChangeRow({ change }: { readonly change: ListedChange }): JSX.Element {
   const { key, value, leaseId = "0", current } = change;
   const lost = lostLease(change);
   const words = useWords();
   const [isOpen, setOpen] = useState(false);
   const kind = changeKind(change);
-  const preview = useMemo(() => spelledOut(beginningOf(value ?? "") ?? "", { namesOuterSpaces: true }), [value]);
+  const preview = useMemo(() => previewOf(value), [value]);
+  const lostPreview = useMemo(() => previewOf(current?.value), [current]);
   // A narrow row can cut off any value, so its invisible characters are named again beside it.
   const invisibleKinds = useMemo(() => invisibleKindsIn(decodeText(value ?? "") ?? ""), [value]);
   return (
@@ -64,6 +69,7 @@ function ChangeRow({ change }: { readonly change: ListedChange }): JSX.Element {
         <summary>
           <span class={kind}>{words.changeKinds[kind]}</span>
           <span class="mono">{showKey(key)}</span>
+          {current !== undefined && current.value !== value && <del class="lost-value mono">{lostPreview}</del>}
           <span class="value-preview mono quiet-text">{preview}</span>
           {invisibleKinds.length > 0 && (
             <span class="invisible-kinds mono">

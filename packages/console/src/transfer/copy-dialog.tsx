@@ -3,9 +3,8 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { asFolder, parseKey, showKey } from "../basics/bytes.js";
-import { useCell } from "../basics/cell.js";
-import { formatNumber } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
+import { ActionResult } from "../parts/action-result.js";
 import { type Consent, ConsentBox, useConsent } from "../parts/consent.js";
 import { Dialog } from "../parts/dialog.js";
 import { Outcome } from "../parts/outcome.js";
@@ -24,7 +23,7 @@ export function CopyDialog({ mode, source, onClose }: CopyDialogProps): JSX.Elem
   const { preferences, whereabouts } = useConsole();
   const title = words.copyTitles[mode](showKey(source.name));
   const [typed, setTyped] = useState(showKey(source.name));
-  const { action, result, error, isPlanning, stage, done, preview, write } = useCopy(title, mode, source);
+  const { action, result, error, isPlanning, stage, preview, write } = useCopy(title, mode, source);
   const plan = typeof result === "object" ? result : undefined;
   const isStopped = stage === "writing" && !action.isPending;
   const isReady = plan !== undefined && !isStopped;
@@ -38,7 +37,11 @@ export function CopyDialog({ mode, source, onClose }: CopyDialogProps): JSX.Elem
       whereabouts.go(source.kind === "key" ? { page: "key", key: name } : { page: "folder", prefix: name });
     });
   };
-  const close = action.isPending ? action.stop : onClose;
+  const close = (): void => {
+    if (action.isPending) return action.stop();
+    action.dismiss();
+    onClose();
+  };
   const label = !isReady
     ? words.preview
     : stage === "needsSteps"
@@ -66,14 +69,8 @@ export function CopyDialog({ mode, source, onClose }: CopyDialogProps): JSX.Elem
         {typeof result === "string" && <Outcome>{words.copyRefusals[result]}</Outcome>}
         {plan !== undefined && stage === "preview" && <Preview plan={plan} mode={mode} overwrite={overwrite} />}
         {stage === "needsSteps" && <Outcome kind="past">{words.copyNeedsSteps}</Outcome>}
-        {action.isPending && <progress max={plan?.copies.length} value={done} aria-label={words.writing} />}
-        {isStopped && (
-          <Outcome kind="past" error={action.error}>
-            {(done > 0 || action.error === undefined) && (
-              <p>{`${words.copiedCount[mode](done, plan?.copies.length ?? 0)} ${words.copyIncomplete}`}</p>
-            )}
-          </Outcome>
-        )}
+        {action.isPending && <progress max={plan?.copies.length} value={action.doneCount} aria-label={words.writing} />}
+        {isStopped && action.outcome !== undefined && <ActionResult outcome={action.outcome} />}
         <div class="actions">
           <button type="submit" class="button primary" disabled={action.isPending || (isReady && overwrite.isMissing)}>
             {action.isPending ? words.working : label}
@@ -93,12 +90,10 @@ interface PreviewProps {
   readonly overwrite: Consent;
 }
 
-function Preview({ plan: { copies, revision }, mode, overwrite }: PreviewProps): JSX.Element {
+function Preview({ plan: { copies }, mode, overwrite }: PreviewProps): JSX.Element {
   const words = useWords();
   const overwritten = copies.filter(({ current }) => current !== undefined);
   const created = copies.filter(({ current }) => current === undefined);
-  const undoRevision = overwritten.reduce((last, { current }) => Math.max(last, current?.modRevision ?? 0), revision);
-  const language = useCell(useConsole().preferences.language);
   const leasedCount = copies.filter(({ from }) => from.lease !== "0").length;
   return (
     <>
@@ -109,7 +104,7 @@ function Preview({ plan: { copies, revision }, mode, overwrite }: PreviewProps):
       <ChangeList changes={copies.map((copy) => ({ ...copy, leaseId: copy.from.lease }))} />
       {overwritten.length > 0 && (
         <ConsentBox consent={overwrite} label={words.overwrite(overwritten.length)}>
-          <p>{words.overwrittenKept(formatNumber(undoRevision, language))}</p>
+          <p>{words.overwrittenKept}</p>
         </ConsentBox>
       )}
     </>

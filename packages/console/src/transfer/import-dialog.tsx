@@ -20,14 +20,14 @@ import { useCell } from "../basics/cell.js";
 import { formatNumber } from "../basics/format.js";
 import { pause } from "../basics/pause.js";
 import { useConsole, useWords } from "../context.js";
-import { UndoHint, type UndoHintProps } from "../keys/undo-hint.js";
+import { ActionResult } from "../parts/action-result.js";
 import { Dialog } from "../parts/dialog.js";
 import { Failure } from "../parts/notice.js";
 import { Outcome } from "../parts/outcome.js";
 import { useAction } from "../parts/use-action.js";
 import type { Both } from "../words/both.js";
 import { ImportPlan } from "./import-plan.js";
-import { commonFolder } from "./listed-change.js";
+import { withUndo } from "./undo.js";
 
 interface Choices {
   readonly file: File | undefined;
@@ -55,34 +55,42 @@ export function ImportDialog({ prefix, onClose }: ImportDialogProps): JSX.Elemen
   const language = useCell(preferences.language);
   const [choices, setChoices] = useState<Choices>({ file: undefined, format: undefined, prefix: showKey(prefix) });
   const [policy, setPolicy] = useState<MissingLeasePolicy>("skip");
-  const [progress, setProgress] = useState<{ readonly total: number; readonly done: number }>();
-  const [undo, setUndo] = useState({ prefix, revision: 0 });
+  const [writtenTotal, setWrittenTotal] = useState<number>();
   const action = useAction(words.importKeys);
   const preview = usePreview(choices);
-  const plan = preview.kind === "plan" && progress === undefined ? preview : undefined;
+  const isPreview = writtenTotal === undefined;
+  const plan = preview.kind === "plan" && isPreview ? preview : undefined;
   const total = plan === undefined ? 0 : entriesToWrite(plan.planned, policy).length;
+  const textAfter = (count: number): string =>
+    count === total
+      ? words.writtenCount(count, formatNumber(count, language))
+      : words.importIncomplete(formatNumber(count, language), formatNumber(total, language));
   const write = (planned: readonly Planned[]): void => {
-    const keys = entriesToWrite(planned, policy).map(({ key }) => key);
-    setUndo({ prefix: commonFolder(keys, preferences.separator.value), revision: api.position.value?.revision ?? 0 });
-    setProgress({ total, done: 0 });
-    action.run((signal) => writeImport(api, planned, { policy, signal }, (done) => setProgress({ total, done })));
+    setWrittenTotal(total);
+    action.run((signal, summarize) =>
+      withUndo(
+        api,
+        (writer) => writeImport(writer, planned, { policy, signal }, () => undefined),
+        (doneCount, undo) => summarize({ text: textAfter(doneCount), doneCount, undo }),
+      ),
+    );
   };
-  const close = action.isPending ? action.stop : onClose;
+  const close = (): void => {
+    if (action.isPending) return action.stop();
+    action.dismiss();
+    onClose();
+  };
   return (
-    <Dialog title={words.importKeys} onClose={close} isWide={progress === undefined}>
-      {progress === undefined && <Fields choices={choices} format={plan?.file.format} onChange={setChoices} />}
+    <Dialog title={words.importKeys} onClose={close} isWide={isPreview}>
+      {isPreview && <Fields choices={choices} format={plan?.file.format} onChange={setChoices} />}
       {preview.kind === "reading" && <p class="quiet-text">{words.loading}</p>}
       {preview.kind === "refused" && (
         <Outcome isLate>{words.importRefused(preview.line, preview.cause[language])}</Outcome>
       )}
       {preview.kind === "failed" && <Failure error={preview.error} retry={() => setChoices({ ...choices })} />}
       {plan !== undefined && <ImportPlan {...plan} policy={policy} onPolicy={setPolicy} />}
-      {progress !== undefined && action.isPending && (
-        <progress max={progress.total} value={progress.done} aria-label={words.writing} />
-      )}
-      {progress !== undefined && !action.isPending && (
-        <Written {...progress} error={action.error} undo={{ ...undo, onLeave: onClose }} />
-      )}
+      {action.isPending && <progress max={writtenTotal} value={action.doneCount} aria-label={words.writing} />}
+      {action.outcome !== undefined && <ActionResult outcome={action.outcome} onUndo={onClose} />}
       <div class="actions">
         {plan !== undefined && total > 0 && (
           <button type="button" class="button primary" onClick={() => write(plan.planned)}>
@@ -90,7 +98,7 @@ export function ImportDialog({ prefix, onClose }: ImportDialogProps): JSX.Elemen
           </button>
         )}
         <button type="button" class="button" onClick={close}>
-          {action.isPending ? words.stop : progress === undefined ? words.cancel : words.close}
+          {action.isPending ? words.stop : isPreview ? words.cancel : words.close}
         </button>
       </div>
     </Dialog>
@@ -190,23 +198,5 @@ function Fields({ choices, format = choices.format, onChange }: FieldsProps): JS
         )}
       </div>
     </>
-  );
-}
-
-interface WrittenProps {
-  readonly done: number;
-  readonly total: number;
-  readonly error: unknown;
-  readonly undo: UndoHintProps;
-}
-
-function Written({ done, total, error, undo }: WrittenProps): JSX.Element {
-  const words = useWords();
-  const text = words.writtenCount(done, formatNumber(done, useCell(useConsole().preferences.language)));
-  return (
-    <Outcome kind={done === total ? "good" : "past"} error={error}>
-      <p>{done === total ? text : `${text} ${words.importIncomplete}`}</p>
-      {done > 0 && <UndoHint {...undo} />}
-    </Outcome>
   );
 }

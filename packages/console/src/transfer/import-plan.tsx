@@ -7,7 +7,7 @@ import { formatNumber } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
 import { Notice } from "../parts/notice.js";
 import { ChangeList } from "./change-list.js";
-import { importedChange } from "./listed-change.js";
+import { hasLease, importedChange } from "./listed-change.js";
 
 export interface ImportPlanProps {
   readonly file: ReadImport;
@@ -26,6 +26,8 @@ export function ImportPlan(props: ImportPlanProps): JSX.Element {
   const number = (count: number): string => formatNumber(count, language);
   const written = entriesToWrite(planned, policy);
   const created = written.filter(({ current }) => current === undefined).length;
+  const changes = written.map((entry) => importedChange(entry, policy));
+  const leasedCount = changes.filter(hasLease).length;
   const skipped = planned.length - written.length;
   return (
     <>
@@ -50,7 +52,8 @@ export function ImportPlan(props: ImportPlanProps): JSX.Element {
         </Notice>
       ))}
       <MissingLeases {...props} />
-      <ChangeList changes={written.map((entry) => importedChange(entry, policy))} />
+      {leasedCount > 0 && <Notice kind="past">{words.leasedNotUndone(leasedCount)}</Notice>}
+      <ChangeList changes={changes} />
     </>
   );
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { commonFolder, groupChanges, importedChange, lostLease } from "./listed-change.js";
+import { groupChanges, hasLease, importedChange, lostLease } from "./listed-change.js";
 
 const current = (lease = "0") => ({ value: "old", lease });
 
@@ -24,7 +24,8 @@ test.each([
   expect(lostLease(importedChange({ key: "a", value: "v", current: current("7"), ...entry }, policy))).toBe(lost);
 });
 
-test("the folder that undoes an import holds all of its keys", () => {
-  expect(commonFolder(["/app/db/port", "/app/dns"], "/")).toBe("/app/");
-  expect(commonFolder(["a/b", "c"], "/")).toBe("");
+test("an undo leaves a key alone that has a lease before or after the import", () => {
+  const change = (lease, leaseId) => ({ key: "a", value: "v", current: lease && current(lease), leaseId });
+  expect([change("7"), change("7", "0"), change("0", "8"), change(undefined, "new")].every(hasLease)).toBe(true);
+  expect([change(), change("0"), change("0", "0")].some(hasLease)).toBe(false);
 });

@@ -36,9 +36,7 @@ export function importedChange(entry: Planned, policy: MissingLeasePolicy): List
   return { ...entry, leaseId };
 }
 
-/** The deepest folder that holds all of the keys. */
-export function commonFolder(keys: readonly ByteText[], separator: ByteText): ByteText {
-  let common = keys[0] ?? "";
-  for (const key of keys) while (!key.startsWith(common)) common = common.slice(0, -1);
-  return separator === "" ? common : common.slice(0, common.lastIndexOf(separator) + 1);
+/** The key has a lease before or after the change, so an undo leaves it alone. */
+export function hasLease({ current, leaseId = "0" }: ListedChange): boolean {
+  return leaseId !== "0" || (current !== undefined && current.lease !== "0");
 }

@@ -4,7 +4,7 @@ import type { KeyValue, RangeQuery } from "../gateway/api.js";
 import { planRestore, writeRestore } from "./restore-folder.js";
 
 const { signal } = new AbortController();
-const range = { start: "\0", end: "\0" };
+const range = { kind: "range", range: { start: "\0", end: "\0" } };
 const entry = (key: string, value: string, lease = "0"): KeyValue => ({
   key,
   value,
@@ -42,7 +42,7 @@ test("writing the plan turns any present into the past, across pages and with --
       for (const { key, value } of batch) value === undefined ? stored.delete(key) : stored.set(key, value);
       return true;
     };
-    expect(await writeRestore({ putAll }, plan?.changes ?? [], signal, () => undefined)).toBe(true);
+    expect(await writeRestore({ putAll }, plan?.changes ?? [], signal)).toBe(true);
     expect(stored).toEqual(new Map(Object.entries(past)));
   });
   await fc.assert(property, { seed: 1, numRuns: 20 });

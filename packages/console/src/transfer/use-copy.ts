@@ -2,8 +2,8 @@
 
 import { useState } from "preact/hooks";
 import type { ByteText } from "../basics/bytes.js";
-import { useConsole } from "../context.js";
-import { type Action, useAction } from "../parts/use-action.js";
+import { useConsole, useWords } from "../context.js";
+import { type Action, type Summarize, useAction } from "../parts/use-action.js";
 import { useRequest } from "../parts/use-request.js";
 import {
   type CopyMode,
@@ -22,40 +22,44 @@ export interface CopyState {
   readonly error: unknown;
   readonly isPlanning: boolean;
   readonly stage: "preview" | "needsSteps" | "writing";
-  /** Keys written so far. */
-  readonly done: number;
   /** Starts again. Without a target it only drops the preview. */
   readonly preview: (target: ByteText | undefined) => void;
   readonly write: (plan: CopyPlan, onDone: () => void) => void;
 }
 
 export function useCopy(title: string, mode: CopyMode, source: CopySource): CopyState {
+  const words = useWords();
   const { api } = useConsole();
   const action = useAction(title);
   // A new object for each preview, so that an earlier plan for the same target is never taken for it.
   const [request, setRequest] = useState<{ readonly target: ByteText }>();
   const [stage, setStage] = useState<CopyState["stage"]>("preview");
-  const [done, setDone] = useState(0);
   const { value, error, isWaiting } = useRequest(
     async (signal) => request && { request, result: await planCopy(api, source, request.target, signal) },
     [api, request],
   );
-  const write = async (plan: CopyPlan, signal: AbortSignal): Promise<boolean> => {
+  const write = async (plan: CopyPlan, signal: AbortSignal, summarize: Summarize): Promise<boolean> => {
+    const total = plan.copies.length;
+    const report = (doneCount: number): void => {
+      const count = words.copiedCount[mode](doneCount, total);
+      summarize({ text: doneCount === total ? count : `${count} ${words.copyIncomplete}`, doneCount });
+    };
     setStage("writing");
-    if (stage === "needsSteps") return copyInSteps(api, plan, { mode, signal }, setDone);
+    report(0);
+    if (stage === "needsSteps") return copyInSteps(api, plan, { mode, signal }, report);
     const outcome = await copyAtomically(api, plan, mode);
     if (outcome === "tooLarge") setStage("needsSteps");
+    if (outcome === "written") report(total);
     return outcome === "written";
   };
   return {
-    ...{ action, error, stage, done },
+    ...{ action, error, stage },
     result: value?.request === request ? value?.result : undefined,
     isPlanning: request !== undefined && isWaiting,
     preview: (target) => {
       setRequest(target === undefined ? undefined : { target });
       setStage("preview");
-      setDone(0);
     },
-    write: (plan, onDone) => action.run((signal) => write(plan, signal), onDone),
+    write: (plan, onDone) => action.run((signal, summarize) => write(plan, signal, summarize), onDone),
   };
 }

@@ -109,8 +109,8 @@ export const editingWords = {
     (count) => `覆盖 ${count} 个已存在的键`,
   ),
   overwrittenKept: both(
-    (revision: string) => `Revision ${revision} has the old values until the next compaction.`,
-    (revision) => `下一次压缩之前，旧值仍保留在修订版本 ${revision} 中。`,
+    "History has the old values until the next compaction.",
+    "下一次压缩之前，旧值仍保留在“历史”中。",
   ),
   copyCount: both(
     {

@@ -125,11 +125,15 @@ export const transferWords = {
     (count) => `已恢复 ${count} 个键。`,
   ),
   restoreIncomplete: both(
-    "The restore is incomplete: it was interrupted, or another client changed one of the remaining keys. Restore again to see what still differs.",
-    "恢复未完成：操作被中断，或其他客户端修改了剩余的某个键。请再次恢复，查看剩余差异。",
+    (count: number, total: number) =>
+      `${count} of ${total} keys restored. The restore was interrupted, or another client changed one of the remaining keys. Restore again to see what still differs.`,
+    (count, total) =>
+      `已恢复 ${total} 个键中的 ${count} 个。操作被中断，或其他客户端修改了剩余的某个键。请再次恢复，查看剩余差异。`,
   ),
   importIncomplete: both(
-    "The import is incomplete: it was interrupted, or another client changed one of the remaining keys. Import the file again to see what still differs.",
-    "导入未完成：操作被中断，或其他客户端修改了剩余的某个键。请重新导入该文件，查看剩余差异。",
+    (count: string, total: string) =>
+      `${count} of ${total} keys written. The import was interrupted, or another client changed one of the remaining keys. Import the file again to see what still differs.`,
+    (count, total) =>
+      `已写入 ${total} 个键中的 ${count} 个。导入被中断，或其他客户端修改了剩余的某个键。请重新导入该文件，查看剩余差异。`,
   ),
 };

@@ -64,7 +64,7 @@ export interface WriteOptions {
  * `onProgress` gets the number of keys written or deleted so far.
  */
 export function writeImport(
-  cluster: Cluster,
+  cluster: Pick<Cluster, "putAll" | "grantLease">,
   planned: readonly Planned[],
   { policy, signal, deletions = [] }: WriteOptions,
   onProgress: (count: number) => void,
