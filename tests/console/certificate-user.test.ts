@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { foreignPrograms, repository } from "../../harness/repository.js";
-import { Desk, screenshot } from "./desk.js";
+import { Desk, hindrances, screenshot } from "./desk.js";
 
 const directory = mkdtempSync(join(tmpdir(), "etcd-console-"));
 const file = (user, name) => `${directory}/users/${user}/${name}`;
@@ -95,6 +95,7 @@ test("after enabling authentication, a user without the root role sees its own r
 test("the pages follow the rights of the certificate's user, and polling them writes no log entry", async () => {
   await open("shop", "");
   await page.getByRole("treeitem", { name: "shop" }).waitFor();
+  expect(await hindrances(page)).toEqual([]);
   await screenshot(page, "certificate-keys");
   await go("#/cluster");
   await shown("The cluster is healthy");
@@ -108,6 +109,16 @@ test("the pages follow the rights of the certificate's user, and polling them wr
   const before = raftIndex();
   for (let count = 0; count < 2; count++) await page.waitForResponse("**/access.json");
   expect(raftIndex()).toBe(before);
+});
+
+test("while its roles cannot be read, a certificate's user still sees a key, and gets its rights later", async () => {
+  await open("shop", "#/key/shop/a");
+  await page.route("**/auth/user/get", (route) => route.abort());
+  await page.reload();
+  await page.locator(".value-text", { hasText: "1" }).waitFor();
+  await page.unrouteAll();
+  await go("#/access");
+  await page.locator(".own-rights").waitFor();
 });
 
 test("a certificate without a user is explained, and its user is warned before it deletes itself", async () => {

@@ -34,36 +34,39 @@ export function App(): JSX.Element {
     document.title = `${title} – etcd`;
   }, [title]);
   return (
-    <div class={`app${at === undefined ? "" : " in-past"}${isStale ? " stale" : ""}`}>
-      <a class="skip" href="#main">
-        {words.skip}
-      </a>
-      <header class="bar">
-        <a class="brand" href={addressOf(home)}>
-          <Mark />
-          <span>etcd</span>
+    <>
+      {" "}
+      <div class={`app${at === undefined ? "" : " in-past"}${isStale ? " stale" : ""}`}>
+        <a class="skip" href="#main">
+          {words.skip}
         </a>
-        {access.kind !== "signed-out" && <Pages place={place} />}
-        <HealthStatus />
-        <div class="bar-end">
-          {(access.kind === "open" || access.kind === "signed-in") && <RevisionControl place={place} />}
-          <PreferenceMenu />
+        <header class="bar">
+          <a class="brand" href={addressOf(home)}>
+            <Mark />
+            <span>etcd</span>
+          </a>
+          {access.kind !== "signed-out" && <Pages place={place} />}
+          <HealthStatus />
+          <div class="bar-end">
+            {(access.kind === "open" || access.kind === "signed-in") && <RevisionControl place={place} />}
+            <PreferenceMenu />
+          </div>
+        </header>
+        <div class="banners">
+          <StaleNotice place={place} />
+          <Outcomes />
         </div>
-      </header>
-      <div class="banners">
-        <StaleNotice place={place} />
-        <Outcomes />
+        {access.kind === "signed-out" ? (
+          <SignIn reason={access.reason} />
+        ) : access.kind === "unknown" ? (
+          <Connecting />
+        ) : (
+          // A page starts afresh when authentication is switched or the cluster is restored.
+          <Page key={`${access.kind} ${generation}`} place={place} />
+        )}
       </div>
-      {access.kind === "signed-out" ? (
-        <SignIn reason={access.reason} />
-      ) : access.kind === "unknown" ? (
-        <Connecting />
-      ) : (
-        // A page starts afresh when authentication is switched or the cluster is restored.
-        <Page key={`${access.kind} ${generation}`} place={place} />
-      )}
       {access.kind !== "signed-out" && <UndoDialog key={generation} />}
-    </div>
+    </>
   );
 }
 

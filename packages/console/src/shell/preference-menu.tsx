@@ -27,7 +27,7 @@ export function PreferenceMenu(): JSX.Element {
   };
   return (
     <details class="menu" ref={menu}>
-      <summary aria-label={words.preferences}>
+      <summary aria-label={access.kind === "signed-in" ? `${words.preferences}: ${access.user}` : words.preferences}>
         {access.kind === "signed-in" ? access.user : <Icon name="more" />}
       </summary>
       <div class="menu-body">
