@@ -63,32 +63,7 @@ export function EnableAuth({ directory, onClose }: EnableAuthProps): JSX.Element
         {words.authOnEffect} {certificateUser === undefined ? words.thenSignIn : words.thenCertified(certificateUser)}
       </p>
       {certificateUser === undefined && cluster?.isProxied && servesTls(cluster) && <p>{words.authOnCertificate}</p>}
-      {!keepsRoot && (
-        <>
-          {otherName !== undefined && (
-            <label class="field">
-              <span>{words.otherRootUser}</span>
-              <input
-                class="mono"
-                value={otherName}
-                required
-                autocomplete="off"
-                spellcheck={false}
-                onInput={({ currentTarget }) => setOtherName(currentTarget.value)}
-              />
-            </label>
-          )}
-          {users.includes(name) && <p>{words.passwordReplaced(name)}</p>}
-          <label class="field">
-            <span>{users.includes(name) ? words.passwordOf(name) : words.passwordOfNew(name)}</span>
-            <input name="password" type="password" autocomplete="new-password" required />
-          </label>
-          <label class="field">
-            <span>{words.repeatPassword}</span>
-            <input name="repeated" type="password" autocomplete="new-password" required />
-          </label>
-        </>
-      )}
+      {!keepsRoot && <PasswordFields {...{ name, otherName, setOtherName }} exists={users.includes(name)} />}
       {users.includes("root") && (
         <label class="tick">
           <input type="checkbox" checked={wantsToKeep} onChange={() => setKeep(!wantsToKeep)} />
@@ -96,5 +71,43 @@ export function EnableAuth({ directory, onClose }: EnableAuthProps): JSX.Element
         </label>
       )}
     </ActionDialog>
+  );
+}
+
+interface PasswordFieldsProps {
+  /** Of the user that gets the password. */
+  readonly name: string;
+  readonly exists: boolean;
+  readonly otherName: string | undefined;
+  readonly setOtherName: (name: string) => void;
+}
+
+function PasswordFields({ name, exists, otherName, setOtherName }: PasswordFieldsProps): JSX.Element {
+  const words = useWords();
+  return (
+    <>
+      {otherName !== undefined && (
+        <label class="field">
+          <span>{words.otherRootUser}</span>
+          <input
+            class="mono"
+            value={otherName}
+            required
+            autocomplete="off"
+            spellcheck={false}
+            onInput={({ currentTarget }) => setOtherName(currentTarget.value)}
+          />
+        </label>
+      )}
+      {exists && <p>{words.passwordReplaced(name)}</p>}
+      <label class="field">
+        <span>{exists ? words.passwordOf(name) : words.passwordOfNew(name)}</span>
+        <input name="password" type="password" autocomplete="new-password" required />
+      </label>
+      <label class="field">
+        <span>{words.repeatPassword}</span>
+        <input name="repeated" type="password" autocomplete="new-password" required />
+      </label>
+    </>
   );
 }

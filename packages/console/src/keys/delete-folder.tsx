@@ -8,7 +8,7 @@ import { useState } from "preact/hooks";
 import { type ByteText, parseKey, showKey } from "../basics/bytes.js";
 import { useCell } from "../basics/cell.js";
 import { formatNumber } from "../basics/format.js";
-import { type Summary, useConsole, useWords } from "../context.js";
+import { type ActionOutcome, type Summary, useConsole, useWords } from "../context.js";
 import { prefixRange } from "../gateway/api.js";
 import { ActionResult } from "../parts/action-result.js";
 import { Dialog } from "../parts/dialog.js";
@@ -48,18 +48,7 @@ export function DeleteFolder({
   };
   const { count = 0, revision = 0, leasedCount } = counted.value ?? {};
   const shownCount = formatNumber(count, language);
-  const summaryOf = ({ count: doneCount, state, undo }: Deleted): Summary => {
-    const isShort = state === "done" && doneCount < count;
-    const done = isShort ? words.allGone : words.deletedCount(doneCount, formatNumber(doneCount, language));
-    const rest = { done: "", overtaken: ` ${words.stoppedByWrites}`, running: ` ${words.restNotDeleted}` }[state];
-    // An earlier attempt whose response was lost may have deleted what this one has not.
-    const earlier = doneCount < count ? outcome?.summary?.undo : undefined;
-    return {
-      text: done + rest,
-      doneCount,
-      undo: earlier ? { ...(undo ?? earlier), revision: earlier.revision } : undo,
-    };
-  };
+  const summaryOf = useSummaryOf(count, outcome);
   const run = (): void =>
     action.run((signal, summarize) => {
       summarize(outcome?.summary);
@@ -78,17 +67,7 @@ export function DeleteFolder({
           {leasedCount !== 0 && <Notice kind="past">{words.leasedNotUndone(leasedCount)}</Notice>}
         </>
       )}
-      {isAsking && count > typedAbove && (
-        <label class="field">
-          <span>{words.typeToConfirm}</span>
-          <input
-            class="mono"
-            value={typed}
-            spellcheck={false}
-            onInput={({ currentTarget }) => setTyped(currentTarget.value)}
-          />
-        </label>
-      )}
+      {isAsking && count > typedAbove && <PrefixField typed={typed} setTyped={setTyped} />}
       {isPending && <progress max={count} value={action.doneCount} aria-label={words.deleting} />}
       {outcome !== undefined && <ActionResult outcome={outcome} onUndo={onClose} />}
       <div class="actions">
@@ -107,5 +86,44 @@ export function DeleteFolder({
         </button>
       </div>
     </Dialog>
+  );
+}
+
+/** `count` keys are to be deleted, and `outcome` is that of the attempt before. */
+function useSummaryOf(count: number, outcome: ActionOutcome | undefined): (deleted: Deleted) => Summary {
+  const words = useWords();
+  const language = useCell(useConsole().preferences.language);
+  return ({ count: doneCount, state, undo }: Deleted): Summary => {
+    const isShort = state === "done" && doneCount < count;
+    const done = isShort ? words.allGone : words.deletedCount(doneCount, formatNumber(doneCount, language));
+    const rest = { done: "", overtaken: ` ${words.stoppedByWrites}`, running: ` ${words.restNotDeleted}` }[state];
+    // An earlier attempt whose response was lost may have deleted what this one has not.
+    const earlier = doneCount < count ? outcome?.summary?.undo : undefined;
+    return {
+      text: done + rest,
+      doneCount,
+      undo: earlier ? { ...(undo ?? earlier), revision: earlier.revision } : undo,
+    };
+  };
+}
+
+function PrefixField({
+  typed,
+  setTyped,
+}: {
+  readonly typed: string;
+  readonly setTyped: (text: string) => void;
+}): JSX.Element {
+  const words = useWords();
+  return (
+    <label class="field">
+      <span>{words.typeToConfirm}</span>
+      <input
+        class="mono"
+        value={typed}
+        spellcheck={false}
+        onInput={({ currentTarget }) => setTyped(currentTarget.value)}
+      />
+    </label>
   );
 }

@@ -44,8 +44,7 @@ export interface EditorProps {
 export function Editor(props: EditorProps): JSX.Element {
   const { current, name, address, onDone, onCancel } = props;
   const words = useWords();
-  const { api, preferences } = useConsole();
-  const separator = preferences.separator.value;
+  const separator = useConsole().preferences.separator.value;
   const { draft, change, forget } = useDraft(address, () => firstDraft(props));
   const { text, lifetime, origin, base, hasConflict } = draft;
   const [wantsReview, setReviewed] = useState(props.draft !== undefined);
@@ -60,14 +59,7 @@ export function Editor(props: EditorProps): JSX.Element {
     { key, value, lifetime, modRevision: base?.modRevision ?? 0 },
     { onWritten: forget, onDone: () => onDone(key), onConflict: (now) => change(afterConflict(draft, now)) },
   );
-  const [formerLease = "0"] = useState(draft.formerLease);
-  const { value: hasLeaseEnded } = useRequest(
-    async (signal) => formerLease !== "0" && (await api.grantedTtl(formerLease, signal)) === undefined,
-    [api],
-  );
-  useLayoutEffect(() => {
-    if (hasLeaseEnded) change(afterFormerLeaseEnded(draft));
-  }, [hasLeaseEnded]);
+  const hasLeaseEnded = useFormerLeaseEnded(draft, change);
   const overwrite = useConsent(hasConflict ? `${draft.name} ${base?.modRevision}` : undefined);
   const submit = (event: Event): void => {
     event.preventDefault();
@@ -113,6 +105,20 @@ export function Editor(props: EditorProps): JSX.Element {
       />
     </form>
   );
+}
+
+/** Whether the lease of the version that is restored has ended. The draft then no longer offers it. */
+function useFormerLeaseEnded(draft: Draft, change: (part: Partial<Draft>) => void): boolean {
+  const { api } = useConsole();
+  const [formerLease = "0"] = useState(draft.formerLease);
+  const { value: hasLeaseEnded } = useRequest(
+    async (signal) => formerLease !== "0" && (await api.grantedTtl(formerLease, signal)) === undefined,
+    [api],
+  );
+  useLayoutEffect(() => {
+    if (hasLeaseEnded) change(afterFormerLeaseEnded(draft));
+  }, [hasLeaseEnded]);
+  return hasLeaseEnded === true;
 }
 
 function overwriteLabel({ origin, base }: Draft, words: Words): string {

@@ -35,7 +35,7 @@ const liveKeysMax = 1000;
 
 export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
   const words = useWords();
-  const { api, preferences, session, whereabouts } = useConsole();
+  const { api, preferences, session } = useConsole();
   const language = useCell(preferences.language);
   const rights = useCell(session.rights);
   const separator = useCell(preferences.separator);
@@ -86,15 +86,7 @@ export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
           <Recent prefix={prefix} at={at} count={count.value} revision={revision} />
         </Fragment>
       )}
-      {task === "restore" && at !== undefined && (
-        <RestoreDialog
-          title={words.restoreTo(prefix === "" ? undefined : showKey(prefix), formatNumber(at, language))}
-          scope={{ kind: "range", range: prefixRange(prefix) }}
-          revision={at}
-          onRestored={() => whereabouts.go({ page: "folder", prefix })}
-          onClose={refresh}
-        />
-      )}
+      {task === "restore" && at !== undefined && <RestoreFolder prefix={prefix} at={at} onClose={refresh} />}
       {task === "delete" && <DeleteFolder prefix={prefix} onClose={refresh} />}
       {task === "export" && <ExportDialog prefix={prefix} at={at} count={count.value ?? 0} onClose={refresh} />}
       {task === "import" && <ImportDialog prefix={prefix} onClose={refresh} />}
@@ -102,6 +94,29 @@ export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
         <CopyDialog mode={task} source={{ kind: "folder", name: prefix }} onClose={refresh} />
       )}
     </article>
+  );
+}
+
+function RestoreFolder({
+  prefix,
+  at,
+  onClose,
+}: {
+  readonly prefix: ByteText;
+  readonly at: number;
+  readonly onClose: () => void;
+}): JSX.Element {
+  const words = useWords();
+  const { preferences, whereabouts } = useConsole();
+  const language = useCell(preferences.language);
+  return (
+    <RestoreDialog
+      title={words.restoreTo(prefix === "" ? undefined : showKey(prefix), formatNumber(at, language))}
+      scope={{ kind: "range", range: prefixRange(prefix) }}
+      revision={at}
+      onRestored={() => whereabouts.go({ page: "folder", prefix })}
+      onClose={onClose}
+    />
   );
 }
 

@@ -112,7 +112,7 @@ test("a file that could not be read is read again for the next request", async (
 test("access.json names a certificate's user only where the gateway would act as that user", async () => {
   const report = ({ trustsCertificates = true, headers = {}, state = { isEnabled: true, revision: 7 } } = {}) =>
     new Promise((resolve) => {
-      const exchange = { method: "GET", headers, peer: { commonName: "shop" }, fail: resolve };
+      const exchange = { method: "GET", target: "/", headers, peer: { commonName: "shop" }, fail: resolve };
       const respond = (status, _, body) => resolve(status === 200 ? JSON.parse(body) : status);
       accessHandler(() => state ?? undefined, { trustsCertificates })({ ...exchange, respond });
     });
