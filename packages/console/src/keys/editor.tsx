@@ -18,11 +18,12 @@ import { isOutcomeUnknown } from "../gateway/write-error.js";
 import { ConsentBox, useConsent } from "../parts/consent.js";
 import { Notice } from "../parts/notice.js";
 import { Outcome } from "../parts/outcome.js";
+import { useRequest } from "../parts/use-request.js";
 import { DiffView } from "../values/diff-view.js";
 import { editableText } from "../values/text-edit.js";
 import type { Words } from "../words.js";
 import type { Draft } from "./draft.js";
-import { afterConflict, afterRename, lifetimeOf, offeredLease } from "./draft-changes.js";
+import { afterConflict, afterFormerLeaseEnded, afterRename, lifetimeOf, offeredLeases } from "./draft-changes.js";
 import { LifetimeChoice } from "./lifetime.js";
 import { useDraft } from "./use-draft.js";
 import { useWrite } from "./use-write.js";
@@ -32,8 +33,8 @@ export interface EditorProps {
   readonly current: KeyValue | undefined;
   /** The key, or what a new one's name begins with. */
   readonly name: ByteText;
-  /** What to begin with instead of the current value. */
-  readonly draft?: ByteText | undefined;
+  /** An earlier version to begin with instead of the current value. */
+  readonly draft?: KeyValue | undefined;
   /** The address of the page, under which an unfinished edit is kept. */
   readonly address: string;
   readonly onDone: (key: ByteText) => void;
@@ -58,6 +59,7 @@ export function Editor(props: EditorProps): JSX.Element {
     { key, value, lifetime, modRevision: base?.modRevision ?? 0 },
     { onWritten: forget, onDone: () => onDone(key), onConflict: (now) => change(afterConflict(draft, now)) },
   );
+  const hasLeaseEnded = useFormerLeaseEnded(draft, change);
   const overwrite = useConsent(hasConflict ? `${draft.name} ${base?.modRevision}` : undefined);
   const submit = (event: Event): void => {
     event.preventDefault();
@@ -85,7 +87,12 @@ export function Editor(props: EditorProps): JSX.Element {
         />
       )}
       {isReviewed && <Review draft={draft} value={value} syntax={syntax} check={check} />}
-      <LifetimeChoice lifetime={lifetime} lease={offeredLease(draft)} onChange={(each) => change({ lifetime: each })} />
+      {hasLeaseEnded && <Notice kind="past">{words.formerLeaseEnded}</Notice>}
+      <LifetimeChoice
+        lifetime={lifetime}
+        leases={offeredLeases(draft)}
+        onChange={(each) => change({ lifetime: each })}
+      />
       {hasConflict && isReviewed && <ConsentBox consent={overwrite} label={overwriteLabel(draft, words)} />}
       {error !== undefined && <WriteFailure error={error} draft={draft} />}
       <Actions
@@ -98,6 +105,20 @@ export function Editor(props: EditorProps): JSX.Element {
       />
     </form>
   );
+}
+
+/** Whether the lease of the version that is restored has ended. The draft then no longer offers it. */
+function useFormerLeaseEnded(draft: Draft, change: (part: Partial<Draft>) => void): boolean {
+  const { api } = useConsole();
+  const [formerLease = "0"] = useState(draft.formerLease);
+  const { value: hasLeaseEnded } = useRequest(
+    async (signal) => formerLease !== "0" && (await api.grantedTtl(formerLease, signal)) === undefined,
+    [api],
+  );
+  useLayoutEffect(() => {
+    if (hasLeaseEnded) change(afterFormerLeaseEnded(draft));
+  }, [hasLeaseEnded]);
+  return hasLeaseEnded === true;
 }
 
 function overwriteLabel({ origin, base }: Draft, words: Words): string {
@@ -199,7 +220,7 @@ function contentOf(original: ByteText): Pick<Draft, "original" | "text"> {
 }
 
 function firstDraft({ current, name, draft }: EditorProps): Draft {
-  const content = contentOf(draft ?? current?.value ?? "");
+  const content = contentOf((draft ?? current)?.value ?? "");
   // A value that is JSON or YAML is still checked as that when the edit has broken it.
   const guess = guessSyntax(name, content.text ?? "");
   const syntax = current === undefined || guess === "text" ? undefined : guess;
@@ -207,7 +228,8 @@ function firstDraft({ current, name, draft }: EditorProps): Draft {
     ...content,
     name: showKey(name),
     syntax,
-    lifetime: lifetimeOf(current),
+    lifetime: lifetimeOf(current ?? draft),
+    formerLease: draft?.lease,
     origin: current,
     base: current,
     hasConflict: false,
