@@ -56,6 +56,7 @@ test("the console acts as its certificate's user, and asks for a password with o
   const withRoot = await serve("root");
   await page.goto(withRoot.url);
   await page.getByText("greeting").first().waitFor();
+  await page.getByLabel("Preferences").getByText("root").waitFor();
   expect(await hindrances(page)).toEqual([]);
   withRoot.child.kill();
   await once(withRoot.child, "exit");

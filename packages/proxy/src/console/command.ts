@@ -66,7 +66,16 @@ export function consoleCommand(logger: Logger): Command<Invocation> {
       });
       const routes = createRouter(
         new Map([
-          ["/console/", createConsole({ read: readConsoleFile, lastHour: forward, revisionTimes: forward, cluster })],
+          [
+            "/console/",
+            createConsole({
+              read: readConsoleFile,
+              lastHour: forward,
+              revisionTimes: forward,
+              access: forward,
+              cluster,
+            }),
+          ],
           ["/v3/", forward],
           ["/debug/vars", forward],
         ]),
