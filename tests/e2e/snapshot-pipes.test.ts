@@ -61,3 +61,8 @@ test.each([
   expect(await run(script)).toEqual({ exit, out: "", error: expect.stringContaining(reason) });
   expect(leftovers()).toEqual([]);
 });
+
+test("a descriptor that the shell has not passed gets no snapshot", async () => {
+  const { out } = await run("for fd in 3 4 5 7; do etcdctl snapshot save /dev/fd/$fd 2>&1; done");
+  expect(out.match(/bad file descriptor/g)).toHaveLength(4);
+});

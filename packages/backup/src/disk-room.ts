@@ -1,6 +1,6 @@
 /** The free space of a file system, as this process can use it. Members, their backups and the tools all ask here. */
 
-import { readFileSync, type StatsFs, statfsSync } from "node:fs";
+import { readFileSync, type StatsFs, statfsSync, statSync } from "node:fs";
 
 export interface DiskRoom {
   readonly totalBytes: number;
@@ -21,31 +21,53 @@ const ownReserveBlocksMax = 4096;
 /** Undefined where the file system does not report its space. */
 export function diskRoomAt(path: string): DiskRoom | undefined {
   try {
-    return diskRoomOf(statfsSync(path));
+    return diskRoomOf(statfsSync(path), mayUseReserve(statSync(path).dev));
   } catch {
     return undefined;
   }
 }
 
-export function diskRoomOf(stats: DiskStats, isRoot: boolean = isRootOfHost()): DiskRoom | undefined {
+export function diskRoomOf(stats: DiskStats, usesReserve: boolean): DiskRoom | undefined {
   const { type, blocks, bfree, bavail } = stats;
   if (blocks <= 0) return undefined;
   const unit = stats.frsize || stats.bsize;
   const ownReserve = Math.min(Math.floor(blocks / 50), ownReserveBlocksMax);
-  const rootOnly = isRoot && typesWithRootReserve.has(type) ? Math.max(0, bfree - ownReserve - bavail) : 0;
+  const rootOnly = usesReserve && typesWithRootReserve.has(type) ? Math.max(0, bfree - ownReserve - bavail) : 0;
   return { totalBytes: blocks * unit, freeBytes: (bavail + rootOnly) * unit, rootOnlyBytes: rootOnly * unit };
 }
 
-let mapsRootToRoot: boolean | undefined;
+const verdicts = new Map<number, boolean>();
 
-/** In a rootless container, root is an ordinary user to the file system. */
-function isRootOfHost(): boolean {
+/** Whether this process may write to the reserved blocks of the file system with this device number. */
+export function mayUseReserve(device: number): boolean {
   if (process.platform !== "linux" || process.geteuid?.() !== 0) return false;
+  const verdict =
+    verdicts.get(device) ??
+    rootMayUseReserve(device, { uidMap: ownFile("uid_map"), status: ownFile("status"), mounts: ownFile("mountinfo") });
+  verdicts.set(device, verdict);
+  return verdict;
+}
+
+const capSysResource = 1n << 24n;
+
+/** Takes the files of `/proc/self`. Source: Linux fs/ext4/balloc.c ext4_has_free_clusters, proc_pid_mountinfo(5). */
+export function rootMayUseReserve(
+  device: number,
+  { uidMap, status, mounts }: Readonly<Record<"uidMap" | "status" | "mounts", string>>,
+): boolean {
+  // In a rootless container, root is an ordinary user to the file system.
+  if (uidMap !== "" && !/^\s*0\s+0\s/m.test(uidMap)) return false;
+  if (BigInt(`0x${/^CapEff:\s*([\da-f]+)/m.exec(status)?.[1] ?? 0}`) & capSysResource) return true;
+  const number = `${(device >> 8) & 0xfff}:${(device & 0xff) | ((device >>> 12) & 0xfff00)}`;
+  const mount = mounts.split("\n").find((line) => line.split(" ")[2] === number);
+  return !/[ ,]resuid=[1-9]/.test(mount ?? "");
+}
+
+/** Empty if the kernel has no such file. */
+function ownFile(name: string): string {
   try {
-    mapsRootToRoot ??= /^\s*0\s+0\s/m.test(readFileSync("/proc/self/uid_map", "latin1"));
+    return readFileSync(`/proc/self/${name}`, "latin1");
   } catch {
-    // A kernel without user namespaces has no such file.
-    mapsRootToRoot = true;
+    return "";
   }
-  return mapsRootToRoot;
 }

@@ -74,6 +74,7 @@ export const appendFile: (path: string, text: string, options: Mode) => Promise<
 export const copyFile: (from: string, to: string) => Promise<void> = routed("copyFile", nodeCopyFile, 2);
 export const mkdir: (path: string, options: Mode) => Promise<unknown> = routed("mkdir", nodeMkdir);
 export const readFile: (path: string, encoding: "utf8") => Promise<string> = routed("readFile", nodeReadFile);
+export const statDevice: (path: string) => Promise<{ readonly dev: number }> = routed("stat", nodeStat);
 export const statfs: (path: string) => Promise<StatsFs> = routed("statfs", nodeStatfs);
 export const writeFile: (path: string, text: string, options: Mode) => Promise<void> = routed(
   "writeFile",

@@ -1,9 +1,9 @@
 /** A member keeps the scratch files of its backups on its own disk, which they must not fill. */
 
 import { dirname } from "node:path";
-import { type DiskRoom, diskRoomAt, diskRoomOf } from "./disk-room.js";
+import { type DiskRoom, diskRoomAt, diskRoomOf, mayUseReserve } from "./disk-room.js";
 import { BackupError } from "./error.js";
-import { copyFile, stat, statfs } from "./files.js";
+import { copyFile, stat, statDevice, statfs } from "./files.js";
 
 /** The reserve is more than a commit of the member needs. */
 const reserveBytes = 16 << 20;
@@ -51,6 +51,10 @@ export async function copyIfRoom(from: string, to: string): Promise<void> {
 }
 
 async function requireRoom(path: string, sizeBytes: number): Promise<void> {
-  if (roomOf(await statfs(dirname(path)).then(diskRoomOf, () => undefined)) >= sizeBytes) return;
+  const room = await Promise.all([statfs(dirname(path)), statDevice(dirname(path))]).then(
+    ([stats, { dev }]) => diskRoomOf(stats, mayUseReserve(dev)),
+    () => undefined,
+  );
+  if (roomOf(room) >= sizeBytes) return;
   throw new BackupError(`no space left for ${path}: a backup leaves ${reserveBytes} bytes free on its disk`);
 }

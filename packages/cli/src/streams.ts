@@ -1,6 +1,17 @@
 /** What an argument names in place of a file: `-`, an inherited descriptor such as `/dev/stdout`, a named pipe or a device. */
 
-import { closeSync, createReadStream, createWriteStream, fstatSync, fsyncSync, open, statSync } from "node:fs";
+import {
+  closeSync,
+  createReadStream,
+  createWriteStream,
+  fstatSync,
+  fsyncSync,
+  lstatSync,
+  open,
+  readdirSync,
+  readlinkSync,
+  statSync,
+} from "node:fs";
 import { Socket } from "node:net";
 import { isatty } from "node:tty";
 import { promisify } from "node:util";
@@ -77,9 +88,27 @@ async function openDescriptor(path: string, inherited: number | undefined, flags
   try {
     const fd = inherited ?? (await promisify(open)(path, flags));
     const stats = fstatSync(fd);
+    if (inherited !== undefined && isNodesOwn(fd)) throw Object.assign(new Error("not inherited"), { code: "EBADF" });
     return { fd, isPipe: stats.isFIFO() || stats.isSocket(), isFile: stats.isFile() };
   } catch (error) {
     const isClosed = (error as NodeJS.ErrnoException).code === "EBADF";
     throw new Error(isClosed ? `open ${path}: bad file descriptor` : fileErrorText(error, path));
   }
+}
+
+/**
+ * A number that the shell has not passed may be one that Node has opened for itself: an event descriptor, or a pipe of which it
+ * has both ends. The mode of a descriptor's link tells the ends apart. Source: proc_pid_fd(5).
+ */
+function isNodesOwn(fd: number): boolean {
+  const linkOf = (number: number | string): { readonly target: string; readonly mode: number } | undefined => {
+    const path = `/proc/self/fd/${number}`;
+    const stats = lstatSync(path, { throwIfNoEntry: false });
+    return stats && { target: readlinkSync(path), mode: stats.mode };
+  };
+  const own = fd > 2 ? linkOf(fd) : undefined;
+  if (own?.target.startsWith("pipe:") !== true) return own?.target.startsWith("anon_inode:") === true;
+  return readdirSync("/proc/self/fd")
+    .map(linkOf)
+    .some((other) => other?.target === own.target && other.mode !== own.mode);
 }

@@ -4,7 +4,7 @@ import { withGoKeySizes } from "./key-sizes.js";
 test("a list of TLS 1.3 suites still allows no earlier version", () => {
   expect(withGoKeySizes({ ciphers: "TLS_AES_128_GCM_SHA256", minVersion: "TLSv1.2" }).minVersion).toBe("TLSv1.3");
   expect(withGoKeySizes({ ciphers: "TLS_AES_128_GCM_SHA256:AES128-SHA", minVersion: "TLSv1.2" })).toEqual({
-    ciphers: "TLS_AES_128_GCM_SHA256:AES128-SHA:@SECLEVEL=1",
+    ciphers: "TLS_AES_128_GCM_SHA256:AES128-SHA:!kDHE:@SECLEVEL=1",
     minVersion: "TLSv1.2",
   });
 });

@@ -2,6 +2,7 @@ import { InternalField } from "@etcd-ts/api";
 import type { Sender } from "@etcd-ts/store";
 import { beforeEach, describe, expect, test } from "vitest";
 import type { Clock } from "../env.js";
+import { forgotten, refusedEarlier } from "../retries/results.js";
 import type { PendingProposal } from "./proposal-queue.js";
 import { Proposals, type Writer } from "./proposals.js";
 import type { RaftLoop } from "./raft-loop.js";
@@ -76,6 +77,16 @@ describe("a write that a change of users or roles has overtaken", () => {
     expect(loop.entries[1].slice(-7)).toBe("alice\x18\x06");
     proposals.settle(ids.full(2), { kind: "skipped" });
     expect([outcomes, proposals.count]).toEqual([["request skipped"], 0]);
+  });
+
+  test.each([
+    { result: structuredClone(refusedEarlier), attempts: 3 },
+    { result: forgotten, attempts: 2 },
+  ])("takes $attempts attempts if the leader then says: $result.refusal.message", ({ result, attempts }) => {
+    put("request", alice(5), { ended: false, renewedSender: alice(6) });
+    refuseLast();
+    proposals.repeat(ids.full(2), 1, result);
+    expect([loop.entries.length, proposals.count]).toEqual([attempts, attempts - 2]);
   });
 
   test("is proposed again as its certificate's user when authentication was enabled meanwhile", () => {

@@ -24,7 +24,7 @@ import { SlabAllocator } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
 import { deadlineExceeded, proposalDropped, type Refusal } from "../refusal.js";
 import { type AppliedWrite, conflictOf } from "../retries/deduplicator.js";
-import { forgotten, refusedEarlier, type WriteResult } from "../retries/results.js";
+import { forgotten, isRefusedEarlier, refusedEarlier, type WriteResult } from "../retries/results.js";
 import { sizeInEntry, writeToEntry } from "../retries/write-id.js";
 import { waitLimits } from "../scheduler/limits.js";
 import type { PendingProposal } from "./proposal-queue.js";
@@ -207,23 +207,29 @@ export class Proposals {
     const key = this.#ports.ids.suffixOf(id);
     const proposal = key === undefined ? undefined : this.#waiting.take(key);
     if (proposal === undefined) return;
-    if (outcome.kind === "refused" && isOutdatedSender(outcome.reason) && this.#proposeAsRenewed(proposal)) return;
+    if (outcome.kind === "refused" && isOutdatedSender(outcome.reason)) {
+      const sender = this.#renewedSenderOf(proposal);
+      // A JWT keeps the auth revision at which it was issued, so its refusal stands.
+      if (sender !== undefined && sender.authRevision > proposal.sender.authRevision)
+        return this.#proposeAgain(proposal, sender);
+    }
     this.#ports.ended(proposal.field, "result", this.#ports.appliedAtMs() - proposal.arrivedAt);
     proposal.done(outcome);
   }
 
-  /** Returns false if the refusal stands: a JWT, for example, keeps the auth revision at which it was issued. */
-  #proposeAsRenewed(proposal: Proposal): boolean {
+  /** Undefined if the write may not be proposed again. */
+  #renewedSenderOf({ writer, arrivedAt }: Proposal): Sender | undefined {
     const { clock, timeoutMs } = this.#ports;
+    if (writer === undefined || writer.ended) return undefined;
+    return writer.timeoutMs === undefined && clock.now() - arrivedAt >= timeoutMs ? undefined : writer.renewedSender;
+  }
+
+  /** For a proposal that has certainly had no effect, and no longer waits. */
+  #proposeAgain(proposal: Proposal, sender: Sender): void {
     const { writer, data, requestAt, arrivedAt } = proposal;
-    if (writer === undefined || writer.ended) return false;
-    if (writer.timeoutMs === undefined && clock.now() - arrivedAt >= timeoutMs) return false;
-    const sender = writer.renewedSender;
-    if (sender === undefined || sender.authRevision <= proposal.sender.authRevision) return false;
-    if (writer.attempt !== undefined) this.#leaveName(writer.attempt.id.name, proposal.key);
+    if (writer?.attempt !== undefined) this.#leaveName(writer.attempt.id.name, proposal.key);
     const request = data.subarray(requestAt, requestAt + proposal.requestSize);
-    this.propose(proposal.field, request, sender, proposal.callerDone, clock.now(), writer, arrivedAt);
-    return true;
+    this.propose(proposal.field, request, sender, proposal.callerDone, this.#ports.clock.now(), writer, arrivedAt);
   }
 
   /** The entry of a request is applied. Its result may be settled later. */
@@ -293,7 +299,13 @@ export class Proposals {
   repeat(id: bigint, term: number, result: WriteResult): void {
     const key = this.#ports.ids.suffixOf(id);
     // An earlier leader's response does not apply to a request that has been proposed again since.
-    if (key !== undefined && this.#waiting.get(key)?.term === term) this.#repeat(key, result);
+    const proposal = key === undefined ? undefined : this.#waiting.get(key);
+    if (proposal?.term !== term) return;
+    // The leader has only not applied an earlier attempt yet.
+    const sender = isRefusedEarlier(result) ? this.#renewedSenderOf(proposal) : undefined;
+    if (sender === undefined) return this.#repeat(proposal.key, result);
+    this.#waiting.forget(proposal.key);
+    this.#proposeAgain(proposal, sender);
   }
 
   #repeat(key: number, result: WriteResult): void {

@@ -109,6 +109,11 @@ export class Deduplicator {
     return isScanned && (id.positionIndex === 0 || this.#remembersAllAfter(id)) ? "new" : unknownOutcome;
   }
 
+  /** The index of the last entry with this name that `check` has found unapplied. */
+  unappliedIndexOf(name: string): number | undefined {
+    return this.#unapplied.get(name);
+  }
+
   /** The entries up to `index` were not applied here. */
   skippedTo(index: number): void {
     if (index > this.#since.index) this.#since = { ...this.#since, index };

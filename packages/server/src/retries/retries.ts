@@ -9,7 +9,7 @@ import { isDamage } from "../storage/checksums/damage.js";
 import { type AppliedWrite, Deduplicator } from "./deduplicator.js";
 import { type Repeat, repeatIn, repeatMessage } from "./peer-messages.js";
 import { screenProposals } from "./proposal-screen.js";
-import type { WriteResult } from "./results.js";
+import { refusedEarlier, type WriteResult } from "./results.js";
 import { eachStoredKey, storeKey } from "./stored-keys.js";
 
 const compactionKey = bytesFromLatin1("scheduledCompactRev");
@@ -83,10 +83,16 @@ export class Retries {
   screen<Proposal extends Pick<Entry, "data">>(from: bigint, proposals: readonly Proposal[]): readonly Proposal[] {
     const { memberId, raft } = this.#parts;
     this.#readDatabase();
-    return screenProposals(this.#deduplicator, proposals, (requestId, repeat) => {
+    const onRepeat = (requestId: bigint, repeat: Repeat): void => {
       if (from === memberId) this.#ports.proposals.repeat(requestId, raft.term, repeat);
       else this.#ports.send([repeatMessage({ from: memberId, to: from }, raft.term, requestId, repeat)]);
-    });
+    };
+    // A follower may have applied that entry before this member. Its proposal would then wait for the entry in vain.
+    const onWait = (requestId: bigint, name: string): void => {
+      const index = this.#deduplicator.unappliedIndexOf(name);
+      if (from !== memberId && index !== undefined) onRepeat(requestId, { ...refusedEarlier, index });
+    };
+    return screenProposals(this.#deduplicator, proposals, onRepeat, onWait);
   }
 
   /** A leader has not appended a proposal. The client's next read here must see the first attempt. */

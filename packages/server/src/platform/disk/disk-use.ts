@@ -1,7 +1,7 @@
 /** How full the file system of a directory is. */
 
 import { statfsSync, statSync } from "node:fs";
-import { diskRoomOf } from "@etcd-ts/backup/disk-room";
+import { diskRoomOf, mayUseReserve } from "@etcd-ts/backup/disk-room";
 
 export interface DiskUse {
   readonly device: number;
@@ -15,11 +15,11 @@ export interface DiskUse {
 /** Undefined if the directory cannot be examined. */
 export function diskUseAt(directory: string): DiskUse | undefined {
   try {
-    const stats = statfsSync(directory);
-    const { totalBytes = 0, freeBytes = 0, rootOnlyBytes = 0 } = diskRoomOf(stats) ?? {};
+    const [stats, device] = [statfsSync(directory), statSync(directory).dev];
+    const { totalBytes = 0, freeBytes = 0, rootOnlyBytes = 0 } = diskRoomOf(stats, mayUseReserve(device)) ?? {};
     const bytes = useOf({ limit: totalBytes, free: freeBytes - rootOnlyBytes });
     const inodes = useOf({ limit: stats.files, free: stats.ffree });
-    return { device: statSync(directory).dev, bytes, inodes, rootOnlyBytes };
+    return { device, bytes, inodes, rootOnlyBytes };
   } catch {
     return undefined;
   }

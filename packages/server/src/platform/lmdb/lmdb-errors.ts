@@ -1,5 +1,6 @@
 /** The failures of LMDB as `DiskError`s. */
 
+import { diskRoomAt } from "@etcd-ts/backup/disk-room";
 import { DiskError } from "../../env.js";
 import { CommitRefusedError } from "../../storage/backend/commit-refused-error.js";
 import { SpaceShortage } from "./lmdb-commit.js";
@@ -9,7 +10,14 @@ export function databaseError(operation: string, directory: string, error: unkno
   if (error instanceof SpaceShortage) return new CommitRefusedError(directory, error);
   const message = error instanceof Error ? error.message : String(error);
   const code = systemErrors.find(([text]) => message.includes(text))?.[1] ?? message;
-  return new DiskError(operation, directory, code, error);
+  // LMDB reports a write that a full disk has cut short as an I/O error.
+  const isCutShort = code === "EIO" && operation === "commit" && isFullForOthers(directory);
+  return new DiskError(operation, directory, isCutShort ? "ENOSPC" : code, error);
+}
+
+function isFullForOthers(directory: string): boolean {
+  const room = diskRoomAt(directory);
+  return room !== undefined && room.freeBytes === room.rootOnlyBytes;
 }
 
 const systemErrors = [

@@ -53,7 +53,7 @@ export const permissionsBugs: readonly Bug[] = [
     name: "watch-outlives-permission",
     history: "etcd 3.7 goes on sending events to a watcher that may not read the keys any more",
     file: "server/src/rpc/watch.ts",
-    find: "if (permissions === member.auth.permissions) return;",
+    find: "if (permissions === auth.permissions) return;",
     replace: "return;",
     replay: { seed: 1, overrides: { ...alone, ...changing } },
   },
