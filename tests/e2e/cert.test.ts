@@ -83,8 +83,10 @@ test("a revoked certificate is refused, and its successor is not", async () => {
   await cluster.output(
     "cp -r certs/users/shop certs/users/thief && etcdutl cert renew certs shop && etcdutl cert revoke certs shop --replaced",
   );
-  await cluster.output("etcdctl get shop/a", "thief");
+  const thief = await connected(...["crt", "key"].map((kind) => readFileSync(file(`users/thief/client.${kind}`))));
   cluster.copyFolders();
+  await expect.poll(() => cluster.members[0].log, patience).toContain("closed connection on client endpoint");
+  await expect(thief.kv.get("shop/a", { timeoutMs: 500 })).rejects.toThrow();
   expect((await cluster.run("ETCDCTL_COMMAND_TIMEOUT=2s etcdctl get shop/a", "thief")).code).not.toBe(0);
   await expect
     .poll(() => cluster.members.map(({ log }) => log).join(), patience)

@@ -180,7 +180,7 @@ const revokeCommand: Subcommand = {
           : `Revoked ${count} ${count === 1 ? "certificate" : "certificates"} of ${name}.`;
       return report(directory, folders, [
         `${outcome} That takes effect when you have copied every member's folder over the old one.`,
-        "Connections that are open stay open, until you restart the members one at a time.",
+        "Each member then closes the connections that use a revoked certificate. Go etcd does so only when you restart it.",
       ]);
     });
   },

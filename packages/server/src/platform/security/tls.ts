@@ -28,6 +28,7 @@ import { openSslCiphers } from "../../tls/cipher-suites.js";
 import type { ClientCertificates } from "../../tls/client-certificates.js";
 import { handshakeFault } from "../../tls/handshake-faults.js";
 import type { PeerTls } from "../network/peer-http.js";
+import { OpenConnections } from "./open-connections.js";
 import { trackCertificate } from "./presented-certificate.js";
 import { RevocationFile } from "./revocation-file.js";
 import { WatchedFiles } from "./watched-files.js";
@@ -122,13 +123,16 @@ export interface GuardOptions {
   readonly certificates?: ClientCertificates;
 }
 
-/** Refuses clients whose certificate is not accepted, and logs why. Source: etcd embed/config_logging.go. */
+/**
+ * Refuses clients whose certificate is not accepted, closes their connections when it is revoked, and logs why.
+ * Source: etcd embed/config_logging.go.
+ */
 export function tlsGuard(files: TlsFiles, env: TlsEnv, options: GuardOptions): TlsGuard {
   const trust = trustSource(files);
   const revocations = files.crlFile === "" ? undefined : new RevocationFile(files.crlFile);
-  const logRefusal = (socket: TLSSocket, error: string, level: "debug" | "warn"): void => {
+  const logRefusal = (socket: TLSSocket, error: string, level: "debug" | "warn", verb = "rejected"): void => {
     const certificate = shownBy(socket);
-    env.logger.log(level, `rejected connection on ${options.endpoint} endpoint`, {
+    env.logger.log(level, `${verb} connection on ${options.endpoint} endpoint`, {
       "remote-addr": joinHostPort(canonicalAddress(socket.remoteAddress ?? ""), socket.remotePort ?? ""),
       "server-name": typeof socket.servername === "string" ? socket.servername : "",
       ...(certificate && { "ip-addresses": certificate.ipAddresses, "dns-names": certificate.dnsNames }),
@@ -140,6 +144,12 @@ export function tlsGuard(files: TlsFiles, env: TlsEnv, options: GuardOptions): T
     logRefusal(socket, handshakeFault(error), isClosed ? "debug" : "warn");
   };
   if (!verifiesClients(files)) return { admits: async () => true, handshakeFailed };
+  const open =
+    revocations &&
+    new OpenConnections(revocations, (socket, error) => {
+      logRefusal(socket, error, "warn", "closed");
+      socket.destroy();
+    });
   return {
     refuses(socket) {
       const refusal = handshakeRefusal(socket, files, trust());
@@ -150,9 +160,13 @@ export function tlsGuard(files: TlsFiles, env: TlsEnv, options: GuardOptions): T
     },
     async admits(socket) {
       const error = await laterRefusal(socket, revocations, trust(), env, options).catch(String);
-      if (error !== undefined) logRefusal(socket, error, "warn");
-      else if (options.certificates !== undefined) trackCertificate(socket, trust(), options.certificates);
-      return error === undefined;
+      if (error !== undefined) {
+        logRefusal(socket, error, "warn");
+        return false;
+      }
+      open?.add(socket, trust());
+      if (options.certificates !== undefined) trackCertificate(socket, trust(), options.certificates);
+      return true;
     },
     handshakeFailed,
   };
