@@ -18,6 +18,7 @@ import { explainDenial, type Identity } from "./denial.js";
 import { abortReason, Code, closedError, deadlineError } from "./errors.js";
 import { hedge } from "./hedge.js";
 import { MemberHealth } from "./member-health.js";
+import { NewWatches } from "./new-watches.js";
 import { Probes, requireLeaderEntry } from "./probes.js";
 import {
   attemptsMax,
@@ -119,6 +120,7 @@ export class Caller {
   readonly health: MemberHealth;
   readonly stalls: StallCheck;
   readonly probes: Probes;
+  readonly newWatches: NewWatches;
   /** See `EtcdClient.responseCount`. */
   responseCount = 0;
   /** See `EtcdClient.explainDenials`. */
@@ -149,6 +151,7 @@ export class Caller {
       authenticate: authenticate === undefined ? undefined : () => this.#logIn(authenticate),
     });
     this.probes = new Probes(this.#tokens);
+    this.newWatches = new NewWatches(this.clock);
   }
 
   /** Returns the default timeout of a call, or undefined if there is no limit. */
@@ -227,12 +230,17 @@ export class Caller {
     try {
       for (; ; state.attempt++) {
         if (rules.anonymous !== true && !this.#tokens.isReady) await this.#renewToken(state, undefined);
-        const remainingMs = this.#remainingMs(state);
+        let remainingMs = this.#remainingMs(state);
         const picked =
           rules.endpoint === undefined
             ? this.health.pick(remainingMs, signal)
             : this.transport.connectTo(rules.endpoint);
         const connection = picked instanceof Promise ? await picked : picked;
+        // This comes after the wait for a connection, so that an outage does not use up the time for the watches.
+        if (rules.takesKey === true && !this.newWatches.isEmpty) {
+          await this.newWatches.registered({ timeoutMs: this.#remainingMs(state), signal });
+          remainingMs = this.#remainingMs(state);
+        }
         onConnection?.(connection);
         const carried = this.#tokens.metadata;
         const metadata = options.metadata === undefined ? carried : [...carried, ...options.metadata];

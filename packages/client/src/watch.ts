@@ -34,6 +34,8 @@ export interface WatchOptions extends RangeOptions {
   readonly metadata?: MetadataEntries | undefined;
   /** @internal No other watch can then hold up its progress responses, or gets them. */
   readonly hasOwnStream?: boolean | undefined;
+  /** @internal The client's later writes wait until the watch is registered. */
+  readonly precedesWrites?: boolean | undefined;
 }
 
 const watchRules: Rules = { ...requestRules, fromRevision: 'use "startRevision"' };
@@ -87,6 +89,7 @@ export class WatchClient {
     else if (signal?.aborted === true) onAbort();
     if (watcher.ended) return watcher;
     signal?.addEventListener("abort", onAbort);
+    if (options.precedesWrites === true && !startRevision) this.#caller.newWatches.add(watcher.created);
     stream.add(watcher);
     return watcher;
   }

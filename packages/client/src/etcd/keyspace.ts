@@ -295,7 +295,7 @@ export class Keyspace<T, Input = T> {
   /**
    * Each change, without a gap and without a repetition, whatever happens to connections. Throws `CompactedError` when changes
    * were missed, and `HistoryChangedError` after a restore. Without `fromRevision` or `withCurrent` it begins when the server has
-   * registered it, so a change made meanwhile may be left out.
+   * registered it. This client's later writes wait up to two seconds for that, but another client's may be left out.
    */
   watch(options?: WatchStart & PrefixOptions): Loop<Change<T>>;
   watch(options: WatchStart & PrefixOptions = {}, second?: unknown): Loop<Change<T>> {
@@ -401,7 +401,13 @@ export class Keyspace<T, Input = T> {
     const events = withCurrent ? currentAndLaterEvents : watchEvents;
     return loopCall(this.#client.clock, options, (call) =>
       this.#entries.changes(
-        events(this.#client, key, { ...call, ...range, startRevision: fromRevision, prevKv: true }),
+        events(this.#client, key, {
+          ...call,
+          ...range,
+          startRevision: fromRevision,
+          prevKv: true,
+          precedesWrites: true,
+        }),
         call,
       ),
     );
