@@ -1,6 +1,6 @@
 /** The program `etcd`: reads flags, variables and file, starts a member, and stops it on a signal. */
 
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { getPriority, hostname } from "node:os";
 import { isatty } from "node:tty";
 import { build, formatBuild } from "@etcd-ts/api/build";
@@ -41,6 +41,7 @@ async function main(): Promise<void> {
       get hostName() {
         return hostname();
       },
+      exists: existsSync,
     },
     readFile: (path, notes) => {
       if (parser === undefined) throw new Error(`${path} is not the file that was named`);

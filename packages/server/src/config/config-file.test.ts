@@ -71,10 +71,10 @@ test("a tiny bare duration of etcd's stays nanoseconds, with a warning", () => {
 });
 
 test("a key in another spelling has no effect, and the warning names the right one", () => {
-  const { config, notes } = fromFile("name: m\ndata_dir: /x\ncert-file: c");
-  expect(config.dataDir).toBe("m.etcd");
+  const { config, notes } = fromFile("name: m\nwal_dir: /x\ncert-file: c");
+  expect(config.walDir).toBeUndefined();
   expect(notes[0]?.fields?.["did-you-mean"]).toEqual({
-    data_dir: "data-dir",
+    wal_dir: "wal-dir",
     "cert-file": "client-transport-security.cert-file",
   });
 });

@@ -13,7 +13,7 @@ import type { Note } from "./environment.js";
 import { flagText, isBareNumber } from "./file-values.js";
 import { FlagValues, kindOf, withoutDays } from "./flag-values.js";
 import { type FlagSpec, flagNames, flagTable, isFlagName } from "./flags.js";
-import { ignoredDiscovery, legacySettings } from "./legacy-flags.js";
+import { isDiscoveryUrl, legacySettings } from "./legacy-flags.js";
 import { accepted, type Parsed, refused } from "./parsed.js";
 
 /** Leaves of the file by lower-case dotted path. Sequences are leaves; scalars are text, as they were written. */
@@ -46,7 +46,8 @@ export function readConfigFile(content: string | Uint8Array, notes: Note[]): Par
       if (error !== undefined) return refused(`${path}: ${error}`);
     }
   }
-  if (leaves.get("discovery")) notes.push({ level: "warn", message: ignoredDiscovery("the key discovery") });
+  const discovery = leaves.get("discovery");
+  if (isDiscoveryUrl(discovery)) values.setText("discovery", discovery);
   if (values.unknownKeys.size > 0) notes.push(unknownKeysNote([...values.unknownKeys.keys()]));
   return accepted(values);
 }

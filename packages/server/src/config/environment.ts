@@ -5,7 +5,7 @@ import { parseBool } from "@etcd-ts/cli/go-values";
 import type { LogFields, LogLevel } from "../env.js";
 import type { FlagValues } from "./flag-values.js";
 import { environmentName, type FlagName, flagNames } from "./flags.js";
-import { ignoredDiscovery, legacySettings } from "./legacy-flags.js";
+import { isDiscoveryUrl, legacySettings } from "./legacy-flags.js";
 import { shownValue } from "./shown-values.js";
 
 /** Something to be logged as soon as there is a log. */
@@ -85,7 +85,8 @@ export function applyEnvironment(values: FlagValues, environment: Environment, n
     const fields = { "variable-name": variable, "variable-value": shownValue(flag, text) };
     notes.push({ level: "info", message: "recognized and used environment variable", fields });
   }
-  if (environment[discoveryVariable]) notes.push({ level: "warn", message: ignoredDiscovery(discoveryVariable) });
+  const discovery = environment[discoveryVariable];
+  if (isDiscoveryUrl(discovery)) values.setText("discovery", discovery);
   for (const variable of Object.keys(environment)) {
     if (!variable.startsWith("ETCD_") || known.has(variable)) continue;
     // Unlike etcd, this hides the value, because a misspelt variable may hold a password.

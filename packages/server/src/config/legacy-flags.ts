@@ -71,12 +71,9 @@ export const legacyFlags: ReadonlyMap<string, LegacyFlag> = new Map<string, Lega
   ["next-cluster-version-compatible", { kind: "bool" }],
 ]);
 
-/** The warning for the variable or the file key of `--discovery`. */
-export function ignoredDiscovery(setting: string): string {
-  return (
-    `${setting} is ignored, because etcd removed the v2 discovery. A member without data founds or joins a cluster by ` +
-    "its other settings. Without --initial-cluster, --discovery-endpoints, --discovery-srv or --join, it founds a cluster of its own"
-  );
+/** A URL of the v2 discovery ends in a token. Another program may use the name `ETCD_DISCOVERY` for a plain endpoint. */
+export function isDiscoveryUrl(value: unknown): value is string {
+  return typeof value === "string" && /^https?:\/\/[^/]+\/./i.test(value);
 }
 
 /** Values that etcd 3.7 refuses for a flag that it still has. The flag's default takes their place. */

@@ -521,7 +521,7 @@ describe("settings of etcd 3.4 to 3.6", () => {
     ["log-output", "/missing/etcd.log"],
     ["log-output", "default,stderr"],
     ["log-output", "{ file: a }"],
-    ["discovery", "https://discovery.example.test/token"],
+    ["discovery", "http://registry.example.test:2379/"],
     ["discovery", "[a, b]"],
     ["discovery", "{ url: a }"],
     ["next-cluster-version-compatible", "maybe"],
@@ -529,13 +529,10 @@ describe("settings of etcd 3.4 to 3.6", () => {
     for (const result of sources(flag, value).slice(1)) expect(result.config).toEqual(config(["--name=a"]));
   });
 
-  test("with a URL of the v2 discovery, the flag founds no cluster, and the variable and the key warn that they do", () => {
-    const [flag, ...others] = sources("discovery", "https://discovery.example.test/token");
-    expect(() => localCluster(flag.config)).toThrow("a member without data needs --initial-cluster");
-    for (const result of others) {
-      expect([...localCluster(result.config).keys()]).toEqual(["a"]);
-      expect(result.notes).toContainEqual({ level: "warn", message: expect.stringContaining("a cluster of its own") });
-      expect(JSON.stringify(result.notes)).not.toContain("example.test");
+  test("with a URL of the v2 discovery as a flag, a variable or a key, a member founds no cluster", () => {
+    for (const result of sources("discovery", "https://discovery.example.test/token")) {
+      expect(() => localCluster(result.config)).toThrow("a member without data needs --initial-cluster");
+      expect(JSON.stringify([result.notes, result.settings])).not.toContain("example.test");
     }
   });
 });

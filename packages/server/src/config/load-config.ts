@@ -114,6 +114,7 @@ function finish(
   if (config.kind === "refused") return { kind: "refused", error: config.error, notes };
   const fault = protectionFault(values, [...ignored, ...ignoredVariables(input.environment, { fromFile })], {
     fromFile,
+    hasData: () => input.host.exists?.(`${config.value.dataDir}/member`) === true,
   });
   if (fault !== undefined) return { kind: "refused", error: fault, notes };
   return { kind: "run", config: config.value, settings: shownSettings(values), notes };

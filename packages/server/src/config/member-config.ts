@@ -252,4 +252,6 @@ export interface HostFacts {
   /** Address of the default route's interface; undefined when there is none. */
   readonly defaultHost: string | undefined;
   readonly hostName?: string | undefined;
+  /** Whether a file or a directory exists. */
+  readonly exists?: (path: string) => boolean;
 }

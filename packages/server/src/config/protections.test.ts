@@ -2,10 +2,16 @@ import { expect, test } from "vitest";
 import { readConfigFile } from "./config-file.js";
 import { loadConfig } from "./load-config.js";
 
-function load(flags: string, { file = "", environment = {} } = {}) {
+function load(flags: string, { file = "", environment = {}, paths = [] } = {}) {
   const argv = [...flags.split(" ").filter(Boolean), ...(file ? ["--config-file=c"] : [])];
   const readFile = (_path, notes) => readConfigFile(file, notes);
-  return loadConfig({ argv, environment, host: { defaultHost: undefined }, readFile, version: "" });
+  return loadConfig({
+    argv,
+    environment,
+    host: { defaultHost: undefined, exists: (path) => paths.includes(path) },
+    readFile,
+    version: "",
+  });
 }
 function outcome(flags: string, input = {}) {
   const result = load(flags, input);
@@ -137,3 +143,32 @@ test("other variables do not", () => {
   expect(outcome("", misspelt)).toBe("run");
   expect(outcome(`${secured} --backup-recipient=age1a`, misspelt)).toBe("run");
 });
+
+test.each([
+  [{ environment: { ETCD_BACKUP_URI: "s3://b/p" } }, "name it ETCD_BACKUP_URL,"],
+  [{ file: "backup:\n  url: file:///b" }, "set backup-url at the top level"],
+  [{ file: "name: a", environment: { ETCD_BACKUP_URL: "s3://b/p" } }, "set backup-url at the top level"],
+  [{ environment: { ETCD_DATADIR: "/var/lib/etcd" } }, "name it ETCD_DATA_DIR,"],
+  [{ file: "data_dir: data" }, "would keep its data in the working directory; set data-dir at the top level"],
+])("an ignored place for the backups or the data stops the start: %j", (input, remedy) => {
+  expect(outcome("", input)).toContain(remedy);
+});
+
+test.each([
+  ["", { file: "data_dir: /var/lib/etcd", paths: ["default.etcd/member"] }],
+  ["--data-dir=/a", { environment: { ETCD_DATADIR: "/b" } }],
+  ["--memory", { environment: { ETCD_DATADIR: "/b" } }],
+  ["--backup-url=s3://b/p", { environment: { ETCD_BACKUP_URI: "s3://b/q" } }],
+  ["", { environment: { ETCD_BACKUP_URI: "https://hooks.example.test/backup", ETCD_WALDIR: "/wal" } }],
+  ["", { environment: { ETCD_DATA_PORT: "tcp://10.0.0.1:1", ETCD_BACKUP_PORT: "tcp://10.0.0.1:1" } }],
+])("a member that has data, or loses nothing by the setting, starts: %s %j", (flags, input) => {
+  expect(outcome(flags, input)).toBe("run");
+});
+
+test.each(["--initial-cluster=default=http://localhost:2380", "--join=etcd.svc --cluster-size=3 --join-token-file=t"])(
+  "ETCD_DISCOVERY changes nothing beside %s",
+  (flags) => {
+    const { config } = load(flags, { environment: { ETCD_DISCOVERY: "https://discovery.example.test/token" } });
+    expect(config.initialCluster).toBe(load(flags).config.initialCluster);
+  },
+);

@@ -49,6 +49,9 @@ const protections: ReadonlyMap<FlagName, IsMissing> = new Map<FlagName, IsMissin
     "backup-recipient",
     (values) => (isOn(values, "backup-url") || isOn(values, "backup-dir")) && !isOn(values, "backup-recipient"),
   ],
+  ["backup-url", (values, text) => /^(s3:|file:|\/)/.test(text) && !isOn(values, "backup-url")],
+  // A number or a URL is another program's setting.
+  ["data-dir", (values, text) => !/^\d+$|:\/\//.test(text) && !isOn(values, "data-dir") && !isOn(values, "memory")],
   ["join-token-file", (values) => isOn(values, "join") && !isOn(values, "join-token-file")],
   ["initial-root-password-file", (values) => !isOn(values, "initial-root-password-file")],
   ["audit-log", (values) => !isOn(values, "audit-log")],
@@ -81,17 +84,20 @@ const longNameLength = 14;
 export function protectionFault(
   values: FlagValues,
   ignored: readonly IgnoredSetting[],
-  { fromFile }: { readonly fromFile: boolean },
+  { fromFile, hasData }: { readonly fromFile: boolean; readonly hasData: () => boolean },
 ): string | undefined {
   for (const setting of ignored) {
     const { source, text } = setting;
     if (/^(|0|f|false|n|no|off)$/i.test(text)) continue;
     const flag = meantFlag(setting, values);
     if (flag === undefined || protections.get(flag)?.(values, text) !== true) continue;
+    // The corrected setting would move this member away from its data.
+    if (flag === "data-dir" && hasData()) continue;
     // Renamed, a variable that holds the password itself would be taken for a path, and logged.
     const verb = flag === "initial-root-password-file" ? "give the path of a file with the password in" : "name it";
     const remedy = fromFile ? `set ${placeInFile(flag)}` : `${verb} ${environmentName(flag)}`;
-    return `${source} is ignored, so the member would run without that protection; ${remedy}, or remove it`;
+    const harm = flag === "data-dir" ? "keep its data in the working directory" : "run without that protection";
+    return `${source} is ignored, so the member would ${harm}; ${remedy}, or remove it`;
   }
   return plainByDefault(values) ?? uncheckedCertificates(values, "client") ?? uncheckedCertificates(values, "peer");
 }

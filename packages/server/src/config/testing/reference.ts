@@ -17,16 +17,17 @@ A member is configured by flags, variables or a file, with etcd's names, default
 - Each flag has a variable, such as \`ETCD_DATA_DIR\` for \`--data-dir\`. An empty one counts as unset, and giving both is refused.
 - \`--config-file\` replaces all flags and variables. Its keys are the flags' names, unless the tables give another **key**. [etcd.conf.yml](etcd.conf.yml) is a sample.
   It may be UTF-8, or UTF-16 with a byte order mark, and its lists may be sequences. Unknown keys cause a warning.
-- A member does not start if a protection would be lost: when a certificate check, a TLS limit, \`backup-recipient\`, \`join-token-file\`, \`initial-root-password-file\` or \`audit-log\`
+- A member does not start if a protection would be lost: when a certificate check, a TLS limit, \`backup-url\`, \`backup-recipient\`, \`join-token-file\`, \`initial-root-password-file\` or \`audit-log\`
   is misspelt, misplaced in the file or given beside it, and is not set otherwise. The error says where it belongs. A port whose URLs you wrote as \`http://\` is exempt.
   The default client URL is not, so a check of client certificates needs \`--listen-client-urls\`. Any unknown setting whose value is a public key of age counts as a misspelt \`backup-recipient\`.
+  The same goes for \`data-dir\`, unless the member already has data in the default directory.
 - Durations are \`300ms\`, \`1h30m\` and so on, and \`--backup-retention\` also takes \`30d\`. In the file a bare number means nanoseconds, unless the table names a unit.
   One that is far too small causes a warning, or is refused if the setting is etcd-ts's own.
 - The \`--experimental-*\` settings of etcd 3.4 to 3.6 set their successors, with a warning. If both are set, the successor wins.
 - Most other removed settings of those versions, such as \`--enable-v2\` and \`--logger=capnslog\`, only cause a warning. \`--proxy\` must be \`off\`.
 - The flag \`--log-output\` sets \`--log-outputs\`, with a warning. Its variable and its key are ignored, with a warning.
-- The v2 discovery is gone. \`ETCD_DISCOVERY\` and the key \`discovery\` are ignored, with a warning, so a member without data that is told of no
-  other members **founds a cluster of its own**. With the flag \`--discovery=URL\` such a member refuses to start. Give it \`--initial-cluster\`.
+- The v2 discovery is gone. With its URL in \`--discovery\`, \`ETCD_DISCOVERY\` or the key \`discovery\`, a member without data that is told of no
+  other members refuses to start. Give it \`--initial-cluster\`.
 - An unreadable flag ends the program with code 2, and a refused value with code 1. Two kinds of variables only cause a warning: an invalid \`ETCD_MEMORY\`,
   and one that tunes backups, \`--restore-from\` or \`--join\` while that feature is off.
 
