@@ -48,6 +48,9 @@ test("damage that would keep the member from starting is not accepted, and a sal
   const list = `--data-dir=${process.dataDirectory},${process.dataDirectory}`;
   expect(etcdutl("salvage", `${output}/again.db`, `--data-dir=${output}/data,1`, list).status).toBe(0);
 
+  const withoutLog = etcdutl("salvage", `${output}/part.db`, ...directory, "--wal-dir", mkdtempSync(`${output}/wal-`));
+  expect(withoutLog).toEqual({ status: 3, output: expect.stringMatching(/^lost: .*Snapshot saved/ms) });
+
   const restored = await startFromSnapshot(file);
   onTestFinished(() => restored.close());
   const { kv } = restored.members[0]!.client;

@@ -1,4 +1,4 @@
-import { badArguments, type Command, type FlagValues, type Invocation, stringFlag } from "@etcd-ts/cli";
+import { badArguments, type Command, ExitError, type FlagValues, type Invocation, stringFlag } from "@etcd-ts/cli";
 import { decodeTextFile, type MemberConfig, type SalvageFinding, salvage } from "@etcd-ts/server/internal";
 import { directoriesOf } from "./data-directory.js";
 import { bytesText } from "./message-text.js";
@@ -8,6 +8,8 @@ import { parentOf, type ToolEnv } from "./tool-env.js";
 const bumpRevisionMax = 2 ** 50;
 /** bcrypt's limit. */
 const passwordBytesMax = 72;
+/** The snapshot is written, but a script must not go on to restore it unread. */
+const incompleteExitCode = 3;
 
 /** Go's etcdutl has no such command. */
 export function salvageCommand(env: ToolEnv): Command<Invocation> {
@@ -80,6 +82,7 @@ async function run(env: ToolEnv, { args, flags, io }: Invocation): Promise<void>
       "An uncertain key may have an older or wrong value, lease, version or revision, or may have been deleted. Check each before clients use it.\n",
     );
   }
+  throw new ExitError(incompleteExitCode, "");
 }
 
 /** A value is a list with commas, unless it is a path that exists. */
