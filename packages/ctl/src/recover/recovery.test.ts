@@ -210,3 +210,31 @@ test("an endpoint that never responds does not hold up the plan", async () => {
   await new Recovery({ out: (line) => lines.push(line) }, connectedTo(endpoints)).run({ applies: false });
   expect(lines[0]).toContain("m2 (voter 2 at unix://p2) is lost");
 });
+
+/** Gives the error, or "applied" once the plan is sent to the source. */
+async function outcomeOf(members, lost) {
+  const failed = { kind: "failed", code: "refused", reason: "applied" };
+  const endpoint = await portWith(({ action }) => (action === "apply" ? failed : surveyOf(members)));
+  const recovery = new Recovery({ out() {}, error() {} }, connectedTo([endpoint]));
+  return recovery.run({ lost, applies: true }).catch(({ message }) => message.replace(/.*: applied$/, "applied"));
+}
+
+const longerLog = { lastIndex: 10, lastTerm: 2, leaderlessTimeouts: 10 };
+
+test.each([
+  ["a quarantined survivor has a longer log", {}, { isQuarantined: true, log: longerLog }, "m2 has writes that"],
+  ["a survivor of Go etcd has committed more", {}, { log: undefined, committedIndex: 10 }, "m2 has writes that"],
+  ["the source's data are disputed", { isDisputed: true }, {}, "the data of m1 are disputed"],
+])("nothing is changed while %s, until that survivor is stopped", async (_, source, other, reason) => {
+  const error = await outcomeOf([up("1", source), up("2", other), down("3"), down("4")], ["m3", "m4"]);
+  expect(error).toContain(reason);
+  expect(error).toMatch(/nothing was changed.*stop .*--lost/is);
+  expect(await outcomeOf([up("1", source), down("2"), down("3"), down("4")], ["m2", "m3", "m4"])).toBe("applied");
+});
+
+test.each([{ isQuarantined: true }, { log: undefined }, { isDisputed: true }])(
+  "a survivor that shows no further writes does not stop a recovery: %j",
+  async (other) => {
+    expect(await outcomeOf([up("1"), up("2", other), down("3"), down("4")], ["m3", "m4"])).toBe("applied");
+  },
+);

@@ -15,7 +15,7 @@ import { badArguments, ExitCode, ExitError } from "@etcd-ts/cli";
 import type { Connected, Context } from "../context.js";
 import { callRoute } from "./route.js";
 import { type Surveyed, type SurveyedCluster, surveyForRecovery } from "./survey.js";
-import { applyAdvice, planText, resultText, silenceText, toleranceText } from "./texts.js";
+import { applyAdvice, avoidableLoss, planText, resultText, silenceText, toleranceText } from "./texts.js";
 
 export interface RecoveryOptions {
   readonly lost: readonly string[] | undefined;
@@ -57,6 +57,8 @@ export class Recovery {
       const advice = "check the certificates and the network, and stop only a member that you mean to give up";
       throw new ExitError(ExitCode.error, `${reason}, so nothing was changed; ${advice}`);
     }
+    const loss = avoidableLoss(plan);
+    if (loss !== undefined) throw new ExitError(ExitCode.error, loss);
     if (!applies) return this.#io.out(applyAdvice(plan, survey));
     if (lost === undefined) throw badArguments("--apply needs --lost, with the names or IDs of the lost members");
     const revision = await this.#apply(endpoint, plan, lost);

@@ -108,6 +108,34 @@ function obstacleOf({ probe: { view } }: ReportedMember): string {
   return "it is Go etcd or an earlier release. To keep them, first restart it with this release on its data directory, and print the plan again.";
 }
 
+/**
+ * Why the plan must not be carried out: it would replace data that may be the ones to keep. A stopped member keeps its
+ * files, and stopping it costs nothing while there is no quorum.
+ */
+export function avoidableLoss({ source, kept, dropped, mayHoldMore }: RecoveryPlan): string | undefined {
+  const labels = (members: readonly ReportedMember[]): string => members.map(labelOf).sort().join(", ");
+  const salvage = '"etcdutl salvage FILE --data-dir DIRECTORY"';
+  const others = [...kept, ...dropped];
+  if (source.probe.view?.isDisputed === true && others.length > 0) {
+    return (
+      `the data of ${labelOf(source)} are disputed, and would replace those of ${labels(others)}, so nothing was changed.\n` +
+      `To compare the versions, stop the survivors, run ${salvage} for each alone, and restore each file on a spare machine.\n` +
+      "Then let only one survivor with the right version run, stop the others, and run this command again with them in --lost."
+    );
+  }
+  // Go etcd shows no log, so only its commit index can tell that it has more.
+  const lastIndex = source.probe.view?.log?.lastIndex ?? 0;
+  const ahead = mayHoldMore.filter(
+    ({ probe: { view } }) => view?.log !== undefined || (view?.committedIndex ?? 0) > lastIndex,
+  );
+  if (ahead.length === 0) return undefined;
+  return (
+    `${labels(ahead)} ${ahead.length === 1 ? "has" : "have"} writes that the source lacks, so nothing was changed.\n` +
+    `To keep them, stop the survivors, run ${salvage} with a --data-dir for each, and restore that file.\n` +
+    `To go on without them, stop ${labels(ahead)}, and run this command again with ${labels(ahead)} in --lost. A stopped member keeps its files.`
+  );
+}
+
 export function applyAdvice({ lost }: RecoveryPlan, { report }: RecoverySurvey): string {
   return `\nNothing was changed. To carry the plan out, add: ${lostFlag(report, lost)} --apply\n`;
 }
