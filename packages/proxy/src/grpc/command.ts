@@ -144,7 +144,7 @@ function clusterTls(flags: FlagValues): TlsOptions | undefined {
 
 /**
  * Begins at what the cluster has committed: clients may have seen that from another proxy. With authentication on, the
- * proxy has no user to read that with, so it begins at the first response that it forwards.
+ * proxy has no user to read that with, so the first read that it forwards is made linearizable.
  */
 async function recoveredOrder(client: EtcdClient, logger: Logger): Promise<RevisionOrder> {
   const order = new RevisionOrder();
@@ -155,7 +155,7 @@ async function recoveredOrder(client: EtcdClient, logger: Logger): Promise<Revis
       return order;
     } catch (error) {
       if (isEtcdError(error) && (error.reason === "userEmpty" || error.reason === "permissionDenied")) {
-        logger.log("warn", "the cluster requires authentication; ordering begins at the first response", { error });
+        logger.log("info", "the cluster requires authentication; ordering begins at the first read", { error });
         return order;
       }
       logger.log("warn", "ordering recovery failed, retrying in 1s", { error });

@@ -1,6 +1,7 @@
+import { inspect } from "node:util";
 import { kv, type Method } from "@etcd-ts/api";
 import { retries } from "@etcd-ts/api/services";
-import { type Connection, EtcdClient, singleConnection, type Transport } from "@etcd-ts/client";
+import { type Connection, EtcdClient, op, singleConnection, type Transport } from "@etcd-ts/client";
 import { connectInProcess, type MethodHandler, type ServiceTable } from "@etcd-ts/grpc";
 import { nodeClock } from "@etcd-ts/server/internal";
 import { expect, it } from "vitest";
@@ -10,15 +11,22 @@ import { RevisionOrder } from "./revision-order.js";
 /** Answers each call with the revision it has got to, and counts them. */
 class FakeMember {
   readonly calls: string[] = [];
+  readonly requests: string[] = [];
   readonly connection: Connection;
 
   constructor(revision: number, position?: string) {
-    const answering = <Q, QI, R, RI>({ name, path, response }: Method<Q, QI, R, RI>): [string, MethodHandler] => [
+    const answering = <Q, QI, R, RI>({
+      name,
+      path,
+      request,
+      response,
+    }: Method<Q, QI, R, RI>): [string, MethodHandler] => [
       path,
       {
         kind: "request",
-        handle: (call) => {
+        handle: (call, bytes) => {
           this.calls.push(name);
+          this.requests.push(inspect(request.decode(bytes.slice()), { depth: null }));
           const answer = response.create({ header: { revision }, position } as RI) as unknown as RI;
           call.respond(response.size(answer), (target, offset) => void response.encode(answer, target, offset));
         },
@@ -48,6 +56,17 @@ it("asks another member when one is behind what was answered before", async () =
   const client = through([fresh, behind], new RevisionOrder());
   for (let i = 0; i < 4; i++) expect((await client.kv.get("k", { serializable: true })).header.revision).toBe(9);
   expect(behind.calls).toHaveLength(3);
+});
+
+it.each([
+  ["range", (client) => client.kv.get("k", { serializable: true })],
+  ["transaction", (client) => client.kv.txn({ success: [op.get("k", { serializable: true })] })],
+])("makes a %s linearizable only while it knows no revision", async (_, read) => {
+  const member = new FakeMember(9);
+  const client = through([member], new RevisionOrder());
+  await read(client);
+  await read(client);
+  expect(member.requests.map((request) => request.includes("serializable: true"))).toEqual([false, true]);
 });
 
 it("gives a read up when no member has newer data, and writes once in any case", async () => {

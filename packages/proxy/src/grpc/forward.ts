@@ -144,9 +144,10 @@ async function relay(
 ): Promise<void> {
   const attemptsMax = transport.endpoints.length + 1;
   const before = order?.revision ?? 0;
+  const sent = order?.toForward(path, request) ?? request;
   let staleCount = 0;
   for (let attempt = 1; !call.ended; attempt++) {
-    const { message, status } = await askPastLearners(upstream, request, transport.endpoints.length);
+    const { message, status } = await askPastLearners(upstream, sent, transport.endpoints.length);
     // The client would take the refusal of a second copy for that of its whole attempt, so it has to send the copy itself.
     const isInDoubt = status.wasSent === true && upstream.hasPosition;
     const isTooLarge = status.code === StatusCode.resourceExhausted;

@@ -5,8 +5,8 @@
  * Source: etcd client/v3/ordering. Etcd's proxy has the flag, but its responses bypass the check.
  */
 
-import { kv } from "@etcd-ts/api";
-import type { ResponseHeader } from "@etcd-ts/api/etcdserverpb";
+import { kv, type MessageCodec } from "@etcd-ts/api";
+import type { RequestOp, ResponseHeader, TxnRequest } from "@etcd-ts/api/etcdserverpb";
 import { isReadOnlyTxn } from "@etcd-ts/store";
 
 /** How often all members are tried before the request fails. */
@@ -23,6 +23,13 @@ const decoders: ReadonlyMap<string, (message: Uint8Array) => { readonly header: 
 export class RevisionOrder {
   /** The highest revision of any response so far. */
   revision = 0;
+
+  /** The request to forward. While no revision is known, a read is made linearizable, and so gives the current one. */
+  toForward(path: string, request: Uint8Array): Uint8Array {
+    if (this.revision > 0 || !isRead(path, request)) return request;
+    if (path === kv.txn.path) return encoded(kv.txn.request, linearizable(kv.txn.request.decode(request)));
+    return encoded(kv.range.request, { ...kv.range.request.decode(request), serializable: false });
+  }
 
   /**
    * Whether a response to a call of `path` is as new as `before`, the revision that was known when it was requested. What may
@@ -45,4 +52,19 @@ export class RevisionOrder {
 
 function isRead(path: string, request: Uint8Array): boolean {
   return path === kv.range.path || (path === kv.txn.path && isReadOnlyTxn(kv.txn.request.decode(request)));
+}
+
+function linearizable(txn: TxnRequest): TxnRequest {
+  const change = ({ request }: RequestOp): RequestOp => {
+    if (request?.kind === "requestTxn") return { request: { ...request, value: linearizable(request.value) } };
+    if (request?.kind !== "requestRange") return { request };
+    return { request: { ...request, value: { ...request.value, serializable: false } } };
+  };
+  return { ...txn, success: txn.success.map(change), failure: txn.failure.map(change) };
+}
+
+function encoded<Message, Init>(codec: MessageCodec<Message, Init>, message: Init): Uint8Array {
+  const bytes = new Uint8Array(codec.size(message));
+  codec.encode(message, bytes, 0);
+  return bytes;
 }
