@@ -34,6 +34,11 @@ export interface HistoryReport {
   readonly writer?: string | undefined;
   /** When the cluster was last seen alive, by the writer's clock. */
   readonly aliveAt?: Date | undefined;
+  /**
+   * The cluster's revision at `aliveAt`, if the files end before it. That is no problem in itself, because every backup lags.
+   * But it is the only trace of newest files that were deleted.
+   */
+  readonly unsavedRevision?: number | undefined;
   /** The history that this one comes from by a restore, a forced start or lost proof. */
   readonly predecessor?: string | undefined;
   /** Files could not be decrypted, so the ranges come from names alone and do not say what is approximate. */
@@ -123,11 +128,13 @@ async function writerIn(
   backups: Repository,
   { id, files, newest }: History,
   signal: CancelSignal | undefined,
-): Promise<Pick<HistoryReport, "writer" | "aliveAt">> {
+): Promise<Pick<HistoryReport, "writer" | "aliveAt" | "unsavedRevision">> {
   const sign = await readSignOfLife(backups.store, id, signal);
   // A copy of the store may have kept an old sign of life.
-  if (sign !== undefined)
-    return { writer: sign.writer, aliveAt: sign.revision < newest.last ? newest.takenAt : new Date(sign.timeMs) };
+  if (sign !== undefined) {
+    const aliveAt = sign.revision < newest.last ? newest.takenAt : new Date(sign.timeMs);
+    return { writer: sign.writer, aliveAt, ...(sign.revision > newest.last && { unsavedRevision: sign.revision }) };
+  }
   const last = files.findLast(({ kind }) => kind !== "full");
   const header = last && (await backups.headerOf(last, signal));
   return header === undefined ? {} : { writer: `member ${header.memberId.toString(16)} or a client of it` };

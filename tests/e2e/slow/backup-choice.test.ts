@@ -1,6 +1,6 @@
 /** Which history a restore takes from a store that release 1.0.0 also writes to, and from a copy of a store. */
 
-import { cpSync, readdirSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { listBackups, Repository, takeBackup } from "@etcd-ts/backup";
 import { expect, test } from "vitest";
@@ -52,4 +52,16 @@ test("a copy that has missed the overwrites does not date a history's life befor
   await put("b").then(backUpAndCopy);
   const [{ aliveAt, ranges }] = await Repository.use(copy, {}, listBackups);
   expect(aliveAt).toEqual(ranges.at(-1).lastTime);
+});
+
+test("verify says how far the cluster had come when the newest files are gone", async () => {
+  const verify = async () =>
+    (await runTool("etcdctl", "backup", "verify", store, "--identity-file", key.identityFile)).stdout;
+  await put("a").then(() => backUp());
+  const older = readdirSync(store);
+  await put("b").then(() => backUp());
+  expect(await verify()).not.toContain("do not reach");
+  for (const name of readdirSync(store)) if (!name.startsWith(".") && !older.includes(name)) rmSync(join(store, name));
+  const { revision } = (await subject.client.kv.get("b")).header;
+  expect(await verify()).toContain(`at revision ${revision}, which the backups do not reach`);
 });

@@ -135,9 +135,11 @@ function statusText({ status }: HistoryReport): string {
   return status === undefined ? "" : ` (${status})`;
 }
 
-function writerText({ writer = "an unknown member", aliveAt, predecessor }: HistoryReport): string {
+function writerText({ writer = "an unknown member", aliveAt, unsavedRevision, predecessor }: HistoryReport): string {
   const alive = aliveAt === undefined ? "" : `, last alive ${aliveAt.toISOString().replace(/\.\d+/, "")}`;
-  return `Written by ${writer}${alive}${predecessor === undefined ? "" : `; comes from history ${predecessor}`}`;
+  const unsaved =
+    unsavedRevision === undefined ? "" : ` at revision ${unsavedRevision}, which the backups do not reach`;
+  return `Written by ${writer}${alive}${unsaved}${predecessor === undefined ? "" : `; comes from history ${predecessor}`}`;
 }
 
 function jsonText(histories: readonly HistoryReport[]): string {
