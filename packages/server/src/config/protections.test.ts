@@ -165,7 +165,7 @@ test.each([
   expect(outcome(flags, input)).toBe("run");
 });
 
-test.each(["--initial-cluster=default=http://localhost:2380", "--join=etcd.svc --cluster-size=3 --join-token-file=t"])(
+test.each(["--initial-cluster=default=http://localhost:2380", "--name=etcd-0 --join=etcd.svc --cluster-size=3 --join-token-file=t"])(
   "ETCD_DISCOVERY changes nothing beside %s",
   (flags) => {
     const { config } = load(flags, { environment: { ETCD_DISCOVERY: "https://discovery.example.test/token" } });
