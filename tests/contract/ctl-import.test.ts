@@ -127,7 +127,6 @@ test.each([
   ["--prefix=/p/", '{"keys":[{"kty":"RSA"}]}', 3, "If it is plain JSON, add --format=json."],
   ["--prefix=/p/", '{"/p/kept":"2"}', 3, "would replace /p/kept by /p//p/kept"],
   ["--prefix=/p/", '{"header":{"revision":3},"kvs":[{"key":"L3AvYQ==","value":"MQ=="}],"more":true}', 3, "--limit"],
-  ["--prefix=/p/ --format=yaml", "404: Not Found\n", 3, "first import it without --delete"],
   ["--prefix=/p", exportOf(one), 3, "would also remove /pear"],
   ["--prefix=", "a=1\n", 128, "needs a --prefix"],
   ["--prefix=/p/ --format=toml", "a=1\n", 128, "must be one of"],
@@ -185,6 +184,16 @@ test.each([
   expect((await ctl("import -", file)).error).toContain(text);
 });
 
+test("--delete refuses a smaller file that shares no key with the prefix, until it has been imported", async () => {
+  for (const key of ["/p/a", "/p/b"]) await client.kv.put(key, "1");
+  const run = (flags) => ctl(`import - --prefix=/p/ --format=yaml --apply${flags}`, "404: Not Found\n");
+  expect(await run(" --delete")).toMatchObject({ exit: 3, error: expect.stringContaining("without --delete") });
+  expect(await stored()).toEqual({ "/p/a": "1", "/p/b": "1" });
+  await run("");
+  await run(" --delete");
+  expect(await stored()).toEqual({ "/p/404": "Not Found" });
+});
+
 test("--delete warns of a YAML file that ends within a line", async () => {
   expect((await ctl("import - --prefix=/p/ --delete", "a: 1\nb: 2")).error).toContain("cut short");
   expect((await ctl("import - --prefix=/p/ --delete --format=yaml", "a: 1\nb: 2\n")).error).toBe("");
@@ -192,7 +201,6 @@ test("--delete warns of a YAML file that ends within a line", async () => {
 
 test("names that repeat the prefix get a warning, and are written if they replace no key", async () => {
   await client.kv.put("p/old", "1");
-  await ctl("import - --prefix=p --apply", "p:\n  a: 1\n");
   expect(await ctl("import - --prefix=p --delete --apply", "p:\n  a: 1\n")).toMatchObject({
     exit: 0,
     error: expect.stringContaining("twice, as in p/p/a."),
