@@ -184,16 +184,6 @@ test.each([
   expect((await ctl("import -", file)).error).toContain(text);
 });
 
-test("--delete refuses a smaller file that shares no key with the prefix, until it has been imported", async () => {
-  for (const key of ["/p/a", "/p/b"]) await client.kv.put(key, "1");
-  const run = (flags) => ctl(`import - --prefix=/p/ --format=yaml --apply${flags}`, "404: Not Found\n");
-  expect(await run(" --delete")).toMatchObject({ exit: 3, error: expect.stringContaining("without --delete") });
-  expect(await stored()).toEqual({ "/p/a": "1", "/p/b": "1" });
-  await run("");
-  await run(" --delete");
-  expect(await stored()).toEqual({ "/p/404": "Not Found" });
-});
-
 test("--delete warns of a YAML file that ends within a line", async () => {
   expect((await ctl("import - --prefix=/p/ --delete", "a: 1\nb: 2")).error).toContain("cut short");
   expect((await ctl("import - --prefix=/p/ --delete --format=yaml", "a: 1\nb: 2\n")).error).toBe("");

@@ -61,7 +61,6 @@ test("etcdctl shows a preview, and with --apply restores the prefix and nothing 
     ...["Keys to skip, because their leases have ended: 1", '  "/a/lock"', "Keys that are as in the backup: 1"],
     ...["Nothing was changed. To do this, run the command with --revision=10 --apply", ""],
   ]);
-  await expect(runTool("etcdctl", ...words.slice(0, -1), "--apply")).rejects.toThrow("needs --revision or --time");
   expect(await contents()).toEqual(before);
   expect((await runTool("etcdctl", ...words, "--apply", "--delete")).stdout).toContain("Restored: 4 keys changed");
   expect(await contents()).toEqual(["/a/changed=1", "/a/deleted\n=0", "/a/registered=1@2", "/a/same=0"]);

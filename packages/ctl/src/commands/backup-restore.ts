@@ -48,10 +48,6 @@ const actionTexts: Readonly<Record<KeyAction, string>> = {
 async function restorePrefix({ args, flags, connect, io }: Context): Promise<void> {
   const [directory] = args;
   if (directory === undefined || args.length > 1) throw badArguments("backup restore expects one argument <directory>");
-  // The latest backup may be from after the loss, and is older than the cluster's latest writes.
-  if (flags.bool("apply") && !flags.has("revision") && !flags.has("time")) {
-    throw badArguments("--apply needs --revision or --time; without --apply, the command names the latest revision");
-  }
   const time = flags.has("time") ? parsePastTime(flags.string("time"), Date.now()) : undefined;
   const { client, endpoints, timed } = await connect();
   const { applyPrefixRestore, findRestorePoint, planPrefixRestore, candidatesText } = await import("@etcd-ts/backup");

@@ -38,18 +38,11 @@ export async function makePlan(io: Io, cluster: Cluster, input: Input, options: 
   );
   const writes = entriesToWrite(planned, options.policy).filter((each) => !hasOtherLease(each));
   const written = new Set(writes);
-  const others = options.deletes ? await findOthers(io, cluster, input) : { deletions: [], spared: [] };
-  // An error page such as "404: Not Found" is valid YAML, and so is the file for another prefix. A file that
-  // only renames every key has at least as many as it deletes.
-  if (options.applies && others.deletions.length > entries.length && createdCount(planned) === entries.length) {
-    const cause = `None of the file's keys exists yet, so --delete would replace everything under ${keyText(input.prefix)}.`;
-    throw refusal("--delete", `${cause} If this is the right file, first import it without --delete.`);
-  }
   return {
     writes,
     skipped: planned.filter((each) => !written.has(each)),
     unchangedCount: entries.length - planned.length,
-    ...others,
+    ...(options.deletes ? await findOthers(io, cluster, input) : { deletions: [], spared: [] }),
   };
 }
 
