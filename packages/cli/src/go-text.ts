@@ -95,7 +95,8 @@ const byteSurrogates = 0xdc00;
 /** A text as UTF-8, with the bytes that `unquote` has put into it. */
 export function unquotedBytes(text: string): Uint8Array {
   const parts = text.split(/([\udc80-\udcff]+)/u);
-  return Buffer.concat(parts.map((part, at) => Buffer.from(part, at % 2 === 0 ? "utf8" : "latin1")));
+  // Not a Buffer, whose `slice` would share its bytes.
+  return new Uint8Array(Buffer.concat(parts.map((part, at) => Buffer.from(part, at % 2 === 0 ? "utf8" : "latin1"))));
 }
 
 /** Without groups, for which `replace` would keep an array for each match. */
