@@ -42,8 +42,21 @@ function getAll(data: DataName, flags: readonly string[], firstKey: (key: Buffer
       start !== undefined && end !== undefined && start >= 0 && end > start,
       "the first or last key is missing",
     );
-    return { ...usage, result: createHash("sha256").update(output.subarray(start)).digest("hex") };
+    const printed = output.subarray(start);
+    const hash = createHash("sha256").update(
+      flags.join().includes("fields") ? withoutUnicodeEscapes(printed) : printed,
+    );
+    return { ...usage, result: hash.digest("hex") };
   };
+}
+
+/** Go and Node know different versions of Unicode, so one may escape a character that the other prints. */
+function withoutUnicodeEscapes(output: Buffer): string {
+  return output
+    .toString()
+    .replace(/\\u[\da-f]{4}|\\U000[\da-f]{5}/g, (written) =>
+      String.fromCodePoint(Number.parseInt(written.slice(2), 16)),
+    );
 }
 
 const getOne: Measure = async (trial) => {

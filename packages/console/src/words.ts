@@ -660,8 +660,8 @@ const table = {
     (user) => `为 ${user} 设置新密码`,
   ),
   passwordEffect: both(
-    "Clients that use the old one are refused as soon as they sign in again.",
-    "仍使用旧密码的客户端在下次登录时会被拒绝。",
+    "Clients that use the old one are refused, and their watches on members of etcd-ts end.",
+    "仍使用旧密码的客户端会被拒绝，它们在 etcd-ts 成员上的监听也会结束。",
   ),
   newPassword: both("New password", "新密码"),
   deleteUser: both(

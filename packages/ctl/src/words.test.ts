@@ -20,6 +20,10 @@ it.each(["\\udc80", "\\U00110000", "\\400", "\\X41"])("refuses the escape %s", (
   expect(() => splitWords(`"${written}"`)).toThrow("invalid syntax");
 });
 
+it("keeps a no-break space within a word", () => {
+  expect(splitWords("put k a\u00a0b")).toEqual(["put", "k", "a\u00a0b"]);
+});
+
 it("ends a quoted word only at a quote that is not escaped", () => {
   expect(splitWords(String.raw`"" "a\\" "b\\\" c" d`)).toEqual(["", "a\\", 'b\\" c', "d"]);
 });

@@ -8,7 +8,8 @@ import { ExitCode, ExitError, textOf, unquote } from "@etcd-ts/cli";
  */
 export const quotedWord: string = String.raw`"[\s\S]*?(?<!\\)(?:\\\\)*"`;
 
-const pattern = new RegExp(String.raw`${quotedWord}|'[^']*'|[^'"\s]\S*`, "g");
+/** As in Go, only ASCII white space separates words. */
+const pattern = new RegExp(String.raw`${quotedWord}|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*`, "g");
 
 /** Quoted words lose their quotes; within double quotes a backslash escapes, as in Go. Throws ExitError. */
 export function splitWords(line: string): string[] {

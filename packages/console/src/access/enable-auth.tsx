@@ -34,7 +34,7 @@ export function EnableAuth({ directory, onClose }: EnableAuthProps): JSX.Element
   const setPassword = async (password: string): Promise<void> => {
     if (!users.includes(name)) await api.write("auth/user/add", { name, password });
     else if (!(await changePassword(api, name, password))) {
-      setOtherName(otherName ?? "admin");
+      setOtherName(otherName ?? unusedName(users));
       throw notDone(`${words.hasNoPassword(name)} ${words.chooseOtherUser}`);
     }
   };
@@ -72,6 +72,13 @@ export function EnableAuth({ directory, onClose }: EnableAuthProps): JSX.Element
       )}
     </ActionDialog>
   );
+}
+
+/** The name of an existing user would make the next click replace that user's password. */
+function unusedName(users: readonly string[]): string {
+  let name = "admin";
+  for (let number = 2; users.includes(name); number++) name = `admin${number}`;
+  return name;
 }
 
 interface PasswordFieldsProps {

@@ -21,6 +21,7 @@ import {
 import { pointCurrent, withAdvice } from "../storage/recovery-advice.js";
 import { openConverted } from "../storage/snapshot/format-conversion.js";
 import { hasGoDatabase, importGoDatabase } from "../storage/snapshot/import-go-database.js";
+import { refuseUnfinishedRestore } from "../storage/unfinished-restore.js";
 import { Wal } from "../storage/wal/wal.js";
 import { isImportOutdated, notePath, refusalOfImport } from "./outdated-import.js";
 
@@ -66,9 +67,11 @@ export function describeFile(directory: string): string {
 
 /**
  * The directory that CURRENT names; undefined when the data directory is new or Go etcd's. Rejects with `BootstrapError`
- * when CURRENT is lost or wrong and another database is there, which may be the live one or an incomplete copy.
+ * when CURRENT is lost or wrong and another database is there, which may be the live one or an incomplete copy, and when a
+ * restore has not finished.
  */
 export async function liveDirectory(disk: Disk, member: string): Promise<string | undefined> {
+  await refuseUnfinishedRestore(disk, member);
   const current = await currentDatabase(disk, member);
   const names = await listDatabases(disk, member);
   if (names.length === 0 || names.some((name) => `${member}/${name}` === current)) return current;

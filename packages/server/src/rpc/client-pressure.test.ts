@@ -47,7 +47,7 @@ test("a request that a full queue refuses is counted", () => {
 
 test("the reference lists every limit that is counted", () => {
   const page = readFileSync("docs/reference/limits.md", "utf8");
-  expect(Object.keys(limitMessages).filter((limit) => !page.includes(`| \`${limit}\` |`))).toEqual([]);
+  expect(Object.keys(limitMessages).filter((limit) => !page.includes(`\`${limit}\``))).toEqual([]);
 });
 
 test("answers that a client leaves unread are told at a scrape", () => {

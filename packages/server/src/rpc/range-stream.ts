@@ -49,7 +49,8 @@ export function rangeStream(member: KvMember, options: { readonly maxRequestByte
 }
 
 function unsupportedText(request: RangeRequest): string | undefined {
-  const isDefaultOrder = request.sortOrder === 0 || (request.sortTarget === 0 && request.sortOrder === 1);
+  // etcd takes a target without an order. It then sorts each chunk, and so repeats and loses keys.
+  const isDefaultOrder = request.sortTarget === 0 && (request.sortOrder === 0 || request.sortOrder === 1);
   if (!isDefaultOrder) return "RangeStream does not support custom sort orders";
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
   const isFiltered = minModRevision !== 0 || maxModRevision !== 0 || minCreateRevision !== 0 || maxCreateRevision !== 0;

@@ -204,3 +204,20 @@ test("whenever a restore stops, CURRENT is missing or the directory is whole", a
   const expected = await hashOf(env, large);
   for (const copy of copies.values()) expect(await restoredHash(env, configOf(copy))).toEqual(expected);
 });
+
+test("what an interrupted restore leaves is refused, even if CURRENT is written by hand", async () => {
+  const { env, dataDir, restore } = prepared(withSum(imageOf({ key: puts(3), meta: [] })));
+  const copy = `${dataDir}-interrupted`;
+  const { openDatabase } = env;
+  env.openDatabase = async (...args) => {
+    const database = await openDatabase(...args);
+    if (!existsSync(copy)) cpSync(dataDir, copy, { recursive: true });
+    return database;
+  };
+  await restore();
+  writeFileSync(`${copy}/member/CURRENT`, "lmdb-1\n");
+  const refusal = `a restore into ${copy}/member has not finished`;
+  await expect(checkStoppedMember(env, { config: configOf(copy) })).rejects.toThrow(refusal);
+  await expect(restore({ dataDir: copy })).rejects.toThrow(refusal);
+  await checkStoppedMember(env, { config: configOf(dataDir) });
+});

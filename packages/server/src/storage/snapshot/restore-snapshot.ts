@@ -42,6 +42,7 @@ import { restoredSource, unconfirmedRecord, writeDataRecord } from "../data-reco
 import { foundingTerm } from "../founding-term.js";
 import { type PendingRestore, writePendingRestore } from "../pending-restore.js";
 import { revisionAbove } from "../revision-jump.js";
+import { beginRestore, finishRestore, refuseUnfinishedRestore } from "../unfinished-restore.js";
 import { newLogMetadata } from "../wal/metadata.js";
 import { Wal } from "../wal/wal.js";
 import { importRows, type RowSink } from "./import-image.js";
@@ -104,6 +105,7 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
   const { name, dataDir, initialClusterToken: token } = options;
   const cluster = newCluster(env.digest, await checkedInitialCluster(env, options), { name, token });
   if ((await disk.list(dataDir)).length > 0) {
+    await refuseUnfinishedRestore(disk, `${dataDir}/member`);
     throw new BootstrapError(`data-dir ${JSON.stringify(dataDir)} not empty or could not be read`);
   }
   if (options.walDir !== undefined && (await Wal.exists(disk, options.walDir))) {
@@ -116,6 +118,7 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
     const member = `${dataDir}/member`;
     const hadDataDir = await disk.exists(dataDir);
     await disk.makeDirectory(member);
+    await beginRestore(disk, member);
     const directory = await nextDatabase(disk, member);
     await disk.makeDirectory(directory);
     let hasCreatedLog = false;
@@ -135,6 +138,7 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
       await fillLog(wal, cluster);
       await switchDatabase(disk, member, directory);
       await writeCheckpoint(env, member, indexed);
+      await finishRestore(disk, member);
       return { revision, bumpRevision, backup: source.backup, rows: indexed.rows };
     } catch (error) {
       await disk.remove(member);
