@@ -7,9 +7,8 @@
  * Source: libuv src/unix/stream.c uv__server_io.
  */
 
-import { performance } from "node:perf_hooks";
-import { loopBudget } from "./loop-budget.js";
-import { setImmediate } from "./real-timers.js";
+import type { BudgetClock, TimeBudget } from "../core/time-budget.js";
+import { loopBudget, loopClock } from "./loop-budget.js";
 
 /** Less reading than this hardly lengthens an iteration. */
 const pauseMsMin = 1;
@@ -33,6 +32,13 @@ export class AcceptPriority {
   #iterationEndedMs = 0;
   #nextTurn = { iteration: 0, atMs: 0 };
   readonly #resumes: (() => void)[] = [];
+  readonly #clock: BudgetClock;
+  readonly #budget: TimeBudget;
+
+  constructor(clock: BudgetClock = loopClock, budget: TimeBudget = loopBudget) {
+    this.#clock = clock;
+    this.#budget = budget;
+  }
 
   /** Whether a connection should leave its input unread, and call `afterPause`. */
   get isPausing(): boolean {
@@ -64,9 +70,9 @@ export class AcceptPriority {
   #watch(): void {
     if (this.#iterations !== undefined) return;
     this.#iterations = 0;
-    this.#iterationEndedMs = performance.now();
+    this.#iterationEndedMs = this.#clock.now();
     this.readMs = 0;
-    setImmediate(this.#onIterationEnd);
+    this.#clock.defer(this.#onIterationEnd);
   }
 
   readonly #onIterationEnd = (): void => {
@@ -80,7 +86,7 @@ export class AcceptPriority {
     this.#hasBegunHandshake = false;
     const iteration = (this.#iterations ?? 0) + 1;
     this.#iterations = iteration;
-    const nowMs = performance.now();
+    const nowMs = this.#clock.now();
     const pause = this.#pause;
     if (pause === undefined) {
       if (this.readMs >= pauseMsMin) this.#pause = { iteration, beganMs: nowMs, readMs: this.readMs };
@@ -91,21 +97,21 @@ export class AcceptPriority {
       if (this.#isProlonged) this.#resume();
       else this.#endPause();
     }
-    if (!loopBudget.isAccepting) {
+    if (!this.#budget.isAccepting) {
       const turnMs = Math.min(nowMs - this.#iterationEndedMs, pauseMax.ms);
       this.#nextTurn = { iteration: iteration + iterationsPerTurn - 1, atMs: nowMs + turnMs };
     }
     const isTurnDue = iteration >= this.#nextTurn.iteration && nowMs >= this.#nextTurn.atMs;
-    loopBudget.isAccepting = this.isPausing && hasAccepted && !isTurnDue;
+    this.#budget.isAccepting = this.isPausing && hasAccepted && !isTurnDue;
     this.#iterationEndedMs = nowMs;
     this.readMs = 0;
-    setImmediate(this.#onIterationEnd);
+    this.#clock.defer(this.#onIterationEnd);
   };
 
   #endPause(): void {
     this.#pause = undefined;
     this.#isProlonged = false;
-    loopBudget.isAccepting = false;
+    this.#budget.isAccepting = false;
     this.#resume();
   }
 

@@ -3,8 +3,9 @@
  * so that responses that became ready together are written together.
  */
 
-import { loopBudget } from "./loop-budget.js";
-import { nextTick, queueMicrotask, setImmediate } from "./real-timers.js";
+import type { BudgetClock, TimeBudget } from "../core/time-budget.js";
+import { loopBudget, loopClock } from "./loop-budget.js";
+import { nextTick, queueMicrotask } from "./real-timers.js";
 
 /**
  * What the refill of a drained socket is charged, since its work is spread over callbacks and cannot be timed. Without a
@@ -23,6 +24,13 @@ export class FlushBatch {
   #isGathering = false;
   /** The sockets that are refilled in the next event-loop iteration. */
   #later: Flushable[] = [];
+  readonly #clock: BudgetClock;
+  readonly #budget: TimeBudget;
+
+  constructor(clock: BudgetClock = loopClock, budget: TimeBudget = loopBudget) {
+    this.#clock = clock;
+    this.#budget = budget;
+  }
 
   /** Schedules a flush after the pending microtasks. Call it at most once per socket until then. */
   add(socket: Flushable): void {
@@ -56,10 +64,10 @@ export class FlushBatch {
    * Like `add`, for a drained socket with a large backlog. The flush may be put off to a later event-loop iteration.
    */
   refill(socket: Flushable): void {
-    if (loopBudget.leftMs("sending") > 0) {
-      loopBudget.charge("sending", refillMs);
+    if (this.#budget.leftMs("sending") > 0) {
+      this.#budget.charge("sending", refillMs);
       this.add(socket);
-    } else if (this.#later.push(socket) === 1) setImmediate(() => this.#nextIteration());
+    } else if (this.#later.push(socket) === 1) this.#clock.defer(() => this.#nextIteration());
   }
 
   #nextIteration(): void {

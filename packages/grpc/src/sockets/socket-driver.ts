@@ -8,10 +8,10 @@ import type { Socket } from "node:net";
 import type { OnError } from "../call.js";
 import type { Http2Connection } from "../core/connection.js";
 import { ChunkPool, type OutputChunk } from "../core/output.js";
-import { acceptPriority } from "./accept-priority.js";
-import { flushBatch } from "./flush-batch.js";
+import { type AcceptPriority, acceptPriority } from "./accept-priority.js";
+import { type FlushBatch, flushBatch } from "./flush-batch.js";
 import type { NodeTimers } from "./node-timers.js";
-import { lightFramesMax, readingLimit, type WaitingReader } from "./reading-limit.js";
+import { lightFramesMax, type ReadingLimit, readingLimit, type WaitingReader } from "./reading-limit.js";
 import { setImmediate, setTimeout } from "./real-timers.js";
 
 /** The pool of all sockets of this process: chunks are of Node's kind, so that writing them makes no copy. */
@@ -30,9 +30,25 @@ const turn = { frames: 128, bytesMin: 4096, bytesMax: 65_536 } as const;
 /** The count of recent frames halves in this time. */
 const framesHalfLifeMs = 1000;
 
+/** What all sockets of an event loop share. A simulation has one for each member. */
+export interface SocketLoop {
+  readonly accepts: AcceptPriority;
+  readonly reading: ReadingLimit;
+  readonly flushes: FlushBatch;
+  after(delayMs: number, callback: () => void): void;
+}
+
+const nodeLoop: SocketLoop = {
+  accepts: acceptPriority,
+  reading: readingLimit,
+  flushes: flushBatch,
+  after: (delayMs, callback) => void (delayMs > 0 ? setTimeout(callback, delayMs).unref() : setImmediate(callback)),
+};
+
 export class SocketDriver implements WaitingReader {
+  readonly #loop: SocketLoop;
   readonly #socket: Socket;
-  readonly #timers: NodeTimers;
+  readonly #timers: Pick<NodeTimers, "now">;
   readonly #connection: Http2Connection;
   #receiving = false;
   /** True while the connection is being notified of a completed write. */
@@ -51,7 +67,14 @@ export class SocketDriver implements WaitingReader {
   readonly #onError: OnError | undefined;
 
   /** `onError` receives exceptions, which end the connection. Without it they are rethrown. */
-  constructor(socket: Socket, connection: Http2Connection, timers: NodeTimers, onError?: OnError) {
+  constructor(
+    socket: Socket,
+    connection: Http2Connection,
+    timers: Pick<NodeTimers, "now">,
+    onError?: OnError,
+    loop: SocketLoop = nodeLoop,
+  ) {
+    this.#loop = loop;
     this.#onError = onError;
     this.#socket = socket;
     this.#connection = connection;
@@ -74,21 +97,21 @@ export class SocketDriver implements WaitingReader {
   wake(): void {
     if (this.#receiving || this.#flushScheduled) return;
     this.#flushScheduled = true;
-    if (this.#hasRoom) flushBatch.refill(this);
-    else flushBatch.add(this);
+    if (this.#hasRoom) this.#loop.flushes.refill(this);
+    else this.#loop.flushes.add(this);
   }
 
   #onChunk(chunk: Uint8Array): void {
     if (this.#ending) return;
     const nowMs = this.#timers.now();
-    if (this.#hasTurn || (!acceptPriority.isPausing && readingLimit.admits(chunk.length, nowMs)))
+    if (this.#hasTurn || (!this.#loop.accepts.isPausing && this.#loop.reading.admits(chunk.length, nowMs)))
       return this.#onData(chunk, nowMs);
     this.#isWaiting = true;
     this.#control();
     this.#socket.unshift(chunk);
     this.#fellBehind(nowMs);
-    if (acceptPriority.isPausing) acceptPriority.afterPause(() => readingLimit.wait(this));
-    else readingLimit.wait(this);
+    if (this.#loop.accepts.isPausing) this.#loop.accepts.afterPause(() => this.#loop.reading.wait(this));
+    else this.#loop.reading.wait(this);
   }
 
   /** `read` joins the chunks that the socket holds, which over TLS may be hundreds of small records. */
@@ -139,7 +162,7 @@ export class SocketDriver implements WaitingReader {
     }
     this.#receiving = false;
     const frames = this.#connection.frameCount - framesBefore;
-    if (acceptPriority.isInBurst) acceptPriority.readMs += this.#timers.now() - beganMs;
+    if (this.#loop.accepts.isInBurst) this.#loop.accepts.readMs += this.#timers.now() - beganMs;
     if (this.#connection.readDelayMs > 0) this.#throttle(this.#connection.readDelayMs);
     else if (!this.#hasTurn && bytes.length >= heavyChunk.bytes && frames >= heavyChunk.frames) {
       if (this.#timers.now() - beganMs >= heavyChunk.ms) this.#throttle(0);
@@ -149,9 +172,7 @@ export class SocketDriver implements WaitingReader {
 
   #throttle(delayMs: number): void {
     this.#throttled = true;
-    const resume = (): void => this.#resume();
-    if (delayMs > 0) setTimeout(resume, delayMs).unref();
-    else setImmediate(resume);
+    this.#loop.after(delayMs, () => this.#resume());
   }
 
   #resume(): void {
