@@ -25,8 +25,7 @@ const percent = (part: number, whole: number): number => (100 * part) / whole;
 const failures = (...clients: Client[]): number =>
   clients.reduce((sum, each) => sum + each.count("refused", "timeout"), 0);
 
-async function capacityOf(calls: Omit<Calls, "isAnonymous">, cores: number, seed: number): Promise<number> {
-  const model = new Model(cores, seed);
+async function capacityOf(calls: Calls, model: Model): Promise<number> {
   const client = model.client({ connections: 6, ...calls, user: "busy" }).callers(calls.callers, 3000);
   await model.run(3000);
   return client.goodput(1000, 3000);
@@ -37,15 +36,24 @@ interface Surge {
   readonly factor?: number;
   /** With 0, `factor` times as many callers as are served in a second retry for ever. */
   readonly attempts?: number;
+  readonly diskBytesPerMs?: number;
 }
 
 /** As bench/overload: the kinds are offered `factor` times the capacity in equal parts, beside a light client. */
-function surge(kinds: readonly Calls[], { cores = 0.25, factor = 2, attempts = 3 }: Surge = {}): Load {
+function surge(
+  kinds: readonly Calls[],
+  { cores = 0.25, factor = 2, attempts = 3, diskBytesPerMs = 500_000 }: Surge = {},
+): Load {
   const [surgeMs, timeoutMs] = [14_000, 2000];
   return async (seed) => {
     const capacities: number[] = [];
-    for (const calls of kinds) capacities.push(await capacityOf(calls, cores, seed));
-    const model = new Model(cores, seed);
+    const start = (): Model => {
+      const started = new Model(cores, seed);
+      started.hardware.diskBytesPerMs = diskBytesPerMs;
+      return started;
+    };
+    for (const calls of kinds) capacities.push(await capacityOf(calls, start()));
+    const model = start();
     const light = { user: "light", members: kinds[0]?.members ?? follower, timeoutMs };
     const shapes = [updates, gets, { ...connections, bytes: 10 }];
     const lights = shapes.map((shape) => model.client({ ...shape, ...light }).offer(2, surgeMs + 1000));
@@ -67,7 +75,7 @@ function surge(kinds: readonly Calls[], { cores = 0.25, factor = 2, attempts = 3
     return {
       capacity: capacities[0] as number,
       goodput: shares.reduce((sum, share) => sum + share),
-      ...(kinds.length > 1 && { leastGoodput: Math.min(...shares) }),
+      ...(kinds.length > 1 && Object.fromEntries(shares.map((share, at) => [`kind${at + 1}`, share]))),
       wasted: percent(written("wasted"), written("all")),
       lightFailures: failures(...lights),
       lightMs: Math.max(...lights.map((each) => each.latencyMs(0.9))),
@@ -129,6 +137,20 @@ function slowDisk(
   });
 }
 
+/** The same while lists leave the member no idle time. */
+async function slowDiskBesideLists(seed: number): Promise<Figures> {
+  const model = new Model(1, seed);
+  const options = { ...smallPut, members: follower, timeoutMs: 500 };
+  const steady = model.client({ ...options, bytes: 15_000, user: "steady" }).offer(200, 4000);
+  model.client({ ...options, user: "light" }).offer(5, 4000);
+  model.client({ ...pages, user: "reader", members: follower }).callers(100, 4000);
+  await model.run(500);
+  const random = model.random.split("disk");
+  model.hardware.syncMs = () => 120 * random.fraction();
+  await model.run(4000);
+  return { failed: percent(failures(steady), steady.attempts.length), ms: steady.latencyMs(0.5) };
+}
+
 /** Writers that are all alike. */
 function saturated(calls: Calls, syncMs: number): Load {
   return besideUnpaced(async (model) => {
@@ -142,7 +164,7 @@ function saturated(calls: Calls, syncMs: number): Load {
 /** A burst that needs two thirds of its deadline. */
 function burst(calls: Calls, count: number): Load {
   return async (seed) => {
-    const timeoutMs = (1500 * count) / (await capacityOf({ ...calls, members: follower }, 0.25, seed));
+    const timeoutMs = (1500 * count) / (await capacityOf({ ...calls, members: follower }, new Model(0.25, seed)));
     const model = new Model(0.25, seed);
     const light = model.client({ ...smallPut, user: "light", members: follower }).offer(5, timeoutMs / 2);
     await model.run(500);
@@ -155,7 +177,7 @@ function burst(calls: Calls, count: number): Load {
 /** No sync ends for a while, at 60 % of the capacity. */
 function stall(stallMs: number): Load {
   return async (seed) => {
-    const rate = 0.6 * (await capacityOf(updates, 0.25, seed));
+    const rate = 0.6 * (await capacityOf(updates, new Model(0.25, seed)));
     const model = new Model(0.25, seed);
     const client = model.client({ ...updates, user: "busy", timeoutMs: 2000 }).offer(rate, 10_000);
     model.client({ ...smallPut, user: "light" }).offer(2, 10_000);
@@ -206,6 +228,7 @@ export const loads: Readonly<Record<string, Load>> = {
   "surge of updates, 5x": surge([updates], { factor: 5, cores: 0.15 }),
   "surge of updates, closed": surge([updates], { factor: 10, attempts: 0 }),
   "surge of updates on 300 connections": surge([{ ...updates, connections: 100, isAnonymous: true }]),
+  "surge of updates on a narrow disk": surge([updates], { cores: 1, diskBytesPerMs: 3000 }),
   "surge of grants": surge([grants], { cores: 0.1 }),
   "surge of puts": surge([puts], { cores: 0.05 }),
   "surge of pages": surge([pages], { cores: 0.15 }),
@@ -232,6 +255,7 @@ export const loads: Readonly<Record<string, Load>> = {
   "slow disk, 120 ms": slowDisk(120, 200, 500),
   "slow disk, 120 ms, small puts": slowDisk(120, 4000, 500, smallPut),
   "slow disk, 600 ms": slowDisk(600, 200, 2000),
+  "slow disk beside lists": slowDiskBesideLists,
   "saturated with small puts": saturated({ ...puts, callers: 1000 }, 0.5),
   "saturated with small puts of many flows": saturated(
     { ...puts, callers: 2000, connections: 30, isAnonymous: true },
