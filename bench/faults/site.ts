@@ -1,25 +1,22 @@
 /** Three secured members, each on a host of its own, and the means to disturb their links, disks and processes. */
 
 import { execFileSync, spawn } from "node:child_process";
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { EtcdClient } from "@etcd-ts/client";
 import { type Host, Network } from "../../harness/cluster/network.js";
 import { Member } from "../../harness/member.js";
-import { repository } from "../../harness/repository.js";
 import type { Security } from "../secured.js";
+import { compileSlowSyncs, slowSyncs } from "../slow-syncs.js";
 
 export const clientPort = 2379;
 const peerPort = 2380;
 export const keyPrefix = "load/";
-const slowSyncs = join(repository, "build", "slow-syncs");
 
 /** Makes the hosts, and compiles the wrapper. Call it once, in a network namespace that ends with this process. */
 export function prepareHosts(): readonly Host[] {
-  const compiled = `${slowSyncs}-${Math.random()}`;
-  run(["gcc", "-O2", "-Wall", "-pthread", "-o", compiled, join(repository, "bench/faults/slow-syncs.c")]);
-  renameSync(compiled, slowSyncs);
+  compileSlowSyncs();
   const network = Network.create();
   const hosts = [network.addHost(), network.addHost(), network.addHost()];
   // Otherwise the filters would see several packets as one.

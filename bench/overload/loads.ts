@@ -9,26 +9,43 @@ export interface Surge {
   readonly factor: number;
   /** Without a number, `factor` times as many callers as are served in a second retry for ever. */
   readonly attempts?: number;
-  /** The CPU time of each member, if these calls are so cheap that the load generator could not keep up with the default. */
-  readonly cores?: number;
+  /** By default the calls are spread over all members, as a client with all endpoints spreads them. */
+  readonly through?: "follower" | "leader";
+  /** Default: 2000. */
+  readonly deadlineMs?: number;
+  /** Each sync takes up to `syncMsMax` longer during the load. `perSecond` stands for the capacity, and CPU time is not limited. */
+  readonly slowDisk?: { readonly syncMsMax: number; readonly perSecond: number };
   /** The least goodput of each kind, as a share of that kind's capacity. */
   readonly target: number;
 }
 
 const twice = { factor: 2, attempts: 3 } as const;
 const updates = { kinds: ["updates"] } as const;
+const slowDisk = { syncMsMax: 120, perSecond: 200 } as const;
 
 export const surges: readonly Surge[] = [
   { name: "updates", ...updates, ...twice, target: 0.8 },
+  { name: "updates-follower", ...updates, ...twice, through: "follower", target: 0.5 },
+  { name: "updates-leader", ...updates, ...twice, through: "leader", target: 0.5 },
+  {
+    name: "slow-disk",
+    ...updates,
+    factor: 1,
+    attempts: 1,
+    through: "follower",
+    deadlineMs: 500,
+    slowDisk,
+    target: 0.95,
+  },
   { name: "sign-ins", kinds: ["sign-ins"], ...twice, target: 0.8 },
-  { name: "grants", kinds: ["grants"], cores: 0.15, ...twice, target: 0.7 },
-  { name: "puts", kinds: ["puts"], cores: 0.15, ...twice, target: 0.7 },
+  { name: "grants", kinds: ["grants"], ...twice, target: 0.7 },
+  { name: "puts", kinds: ["puts"], ...twice, target: 0.7 },
   { name: "pages", kinds: ["pages"], ...twice, target: 0.7 },
-  { name: "connections", kinds: ["connections"], cores: 0.2, ...twice, target: 0.7 },
-  { name: "gets", kinds: ["gets"], cores: 0.1, ...twice, target: 0.7 },
+  { name: "connections", kinds: ["connections"], ...twice, target: 0.7 },
+  { name: "gets", kinds: ["gets"], ...twice, target: 0.7 },
   { name: "updates-5x-once", ...updates, factor: 5, attempts: 1, target: 0.7 },
   { name: "updates-5x", ...updates, factor: 5, attempts: 3, target: 0.35 },
   { name: "updates-closed", ...updates, factor: 10, target: 0.7 },
   { name: "mix", kinds: ["updates", "grants", "sign-ins", "pages", "connections"], ...twice, target: 0.1 },
-  { name: "mix-with-gets", kinds: ["updates", "pages", "gets"], cores: 0.15, ...twice, target: 0.1 },
+  { name: "mix-with-gets", kinds: ["updates", "pages", "gets"], ...twice, target: 0.1 },
 ];

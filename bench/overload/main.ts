@@ -1,5 +1,5 @@
 /**
- * Goodput under sustained overload, beside Go etcd. It needs Go, OpenSSL, and the right to create control groups.
+ * Goodput under sustained overload, beside Go etcd. It needs Go, OpenSSL, gcc, and the right to create control groups.
  *
  *     node build/bench/overload/main.js [--only NAME]... [--previous DIRECTORY/bin/etcd]
  *
@@ -8,8 +8,7 @@
  *   --no-peer        leaves out Go etcd
  *   --runs N         alternating runs of each surge, whose medians are shown (3)
  *   --seconds N      length of a surge, whose second half counts (12)
- *   --cores F        the CPU time of each member (0.25, and less for the cheapest calls)
- *   --one-follower   sends all calls to one follower, instead of spreading them over all members
+ *   --cores F        the CPU time of each member (0.25). With less, the benchmark measures V8's compiler.
  *   --check          exits with 1 if a target is missed
  *
  * A run in which the load generator was short of CPU time is an error, because it has offered less than it should.
@@ -24,6 +23,7 @@ import { buildGoProgram } from "../go-program.js";
 import { allRecords, pods, sendRecords } from "../large/driver.js";
 import { Security } from "../secured.js";
 import { entriesOf, inTurns } from "../servers.js";
+import { compileSlowSyncs } from "../slow-syncs.js";
 import { median } from "../table.js";
 import { type Surge, surges } from "./loads.js";
 import { runSurge, type SurgeResult } from "./run.js";
@@ -39,12 +39,11 @@ const { values } = parseArgs({
     "no-peer": { type: "boolean", default: false },
     runs: { type: "string", default: "3" },
     seconds: { type: "string", default: "12" },
-    cores: { type: "string" },
-    "one-follower": { type: "boolean", default: false },
+    cores: { type: "string", default: "0.25" },
     check: { type: "boolean", default: false },
   },
 });
-const coresOf = (surge: Surge): number => Number(values.cores ?? surge.cores ?? 0.25);
+const cores = Number(values.cores);
 const servers = {
   ours: [process.execPath, join(repository, "bin/etcd")],
   peer: values["no-peer"] ? undefined : [join(repository, "tests/interop/bin/etcd")],
@@ -60,13 +59,14 @@ const directory = join(repository, "build", "bench-data");
 const podsFile = join(directory, `pods-${process.pid}`);
 mkdirSync(directory, { recursive: true });
 await buildGoProgram("overloadload");
+if (selected.some(({ slowDisk }) => slowDisk !== undefined)) compileSlowSyncs();
 await sendRecords(allRecords(pods, podCount, 1), createWriteStream(podsFile));
 const rows: Record<string, ReturnType<typeof summarize>> = {};
 await Security.use(directory, async (security) => {
-  const options = { security, podsFile, seconds: Number(values.seconds), oneFollower: values["one-follower"] };
+  const options = { security, podsFile, seconds: Number(values.seconds), cores };
   for (const surge of selected) {
     const results = await inTurns(servers, Number(values.runs), async (command, name) => {
-      const result = await runSurge({ name, command, directory }, surge, { ...options, cores: coresOf(surge) });
+      const result = await runSurge({ name, command, directory }, surge, options);
       console.error(`${name}, ${surge.name}: ${JSON.stringify(result, roundNumbers)}`);
       checkLoad(surge, result);
       return result;
@@ -82,16 +82,22 @@ function roundNumbers(_key: string, value: unknown): unknown {
 }
 
 function checkLoad(surge: Surge, { loadCores, loadLateMs }: SurgeResult): void {
-  const spareCores = availableParallelism() - 3 * coresOf(surge);
+  const spareCores = availableParallelism() - 3 * cores;
   if (loadCores < 0.8 * spareCores && loadLateMs < (1000 * deadlineSeconds) / 4) return;
   console.error(`${surge.name}: the load generator used ${loadCores.toFixed(2)} cores, and was ${loadLateMs} ms late`);
   process.exitCode = 1;
 }
 
+function meanCapacity({ capacity, capacityAfter }: SurgeResult, kind: string): number {
+  return ((capacity[kind] ?? 0) + (capacityAfter[kind] ?? 0)) / 2;
+}
+
 /** Shares and times are medians, and failures are sums. */
 function summarize({ kinds, target }: Surge, runs: readonly SurgeResult[]): Record<string, boolean | number | string> {
   const sum = (count: (run: SurgeResult) => number): number => runs.reduce((total, run) => total + count(run), 0);
-  const shares = kinds.map((kind) => median(runs.map((run) => (run.goodput[kind] ?? 0) / (run.capacity[kind] ?? 0))));
+  const shares = kinds.map((kind) => median(runs.map((run) => (run.goodput[kind] ?? 0) / meanCapacity(run, kind))));
+  const rates = (name: "capacity" | "capacityAfter" | "goodput"): string =>
+    kinds.map((kind) => Math.round(median(runs.map((run) => run[name][kind] ?? 0)))).join(" / ");
   const wasted = median(runs.map((run) => run.wasted));
   const recoverySeconds = median(runs.map((run) => run.recoverySeconds));
   const failures = sum(({ light }) => light.failedUpdates + light.failedGets + light.failedProbes);
@@ -99,7 +105,9 @@ function summarize({ kinds, target }: Surge, runs: readonly SurgeResult[]): Reco
   const elections = sum((run) => run.elections);
   const isCalm = failures + lostLeases + elections === 0 && recoverySeconds <= 2 * deadlineSeconds;
   return {
-    "capacity /s": kinds.map((kind) => Math.round(median(runs.map((run) => run.capacity[kind] ?? 0)))).join(" / "),
+    "capacity before /s": rates("capacity"),
+    "after /s": rates("capacityAfter"),
+    "goodput /s": rates("goodput"),
     "goodput %": shares.map((share) => Math.round(100 * share)).join(" / "),
     "wasted writes %": Math.round(100 * wasted),
     "recovery s": Number(recoverySeconds.toFixed(1)),

@@ -1,12 +1,13 @@
 /** One surge on a new cluster of three secured members, through Go's gRPC (tests/interop/go/overloadload). */
 
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { EtcdClient } from "@etcd-ts/client";
 import type { Trio } from "../../harness/measurement/trio.js";
 import type { Member, MemberOptions } from "../../harness/member.js";
 import { limitCpu } from "../container.js";
 import { GoLoad } from "../go-program.js";
 import type { Security } from "../secured.js";
+import { slowSyncs } from "../slow-syncs.js";
 import type { Kind, Surge } from "./loads.js";
 
 export interface SurgeOptions {
@@ -15,8 +16,6 @@ export interface SurgeOptions {
   readonly seconds: number;
   /** The CPU time of each member. It must be so little that the load generator can offer several times the capacity. */
   readonly cores: number;
-  /** By default the calls are spread over all members, as a client with all endpoints spreads them. */
-  readonly oneFollower: boolean;
 }
 
 /** See `surgeReport` in the load generator. */
@@ -36,36 +35,48 @@ export interface SurgeReport {
 }
 
 export interface SurgeResult extends SurgeReport {
-  /** Calls a second that patient callers got. */
+  /** Calls a second that patient callers got before the surge, and after it. V8 optimises further meanwhile. */
   readonly capacity: Readonly<Record<string, number>>;
+  readonly capacityAfter: Readonly<Record<string, number>>;
   /** The members' warnings about leadership. */
   readonly warnings: readonly string[];
 }
 
-const warmUpSeconds = 5;
-const capacitySeconds = 4;
+const warmUpSeconds = 8;
+const capacitySeconds = 3;
 
 export async function runSurge(server: MemberOptions, surge: Surge, options: SurgeOptions): Promise<SurgeResult> {
   const { security, podsFile, seconds } = options;
   const flags = ["--quota-backend-bytes", String(8 * 2 ** 30)];
-  const trio = await security.startTrio({ ...server, flags }, "/registry/");
+  const { slowDisk, deadlineMs = 2000 } = surge;
+  const control = `${podsFile}-syncs`;
+  const wrapper = slowDisk === undefined ? [] : [slowSyncs, control];
+  const trio = await security.startTrio({ ...server, command: [...wrapper, ...server.command], flags }, "/registry/");
   const removals: (() => void)[] = [];
   let load: GoLoad | undefined;
   try {
-    const urls = (options.oneFollower ? [await followerOf(trio, security)] : trio.members).map(urlOf);
-    load = new GoLoad("overloadload", [`-pods=${podsFile}`, ...security.loadFlags, ...urls]);
+    const members = surge.through === undefined ? trio.members : [await memberOf(trio, security, surge.through)];
+    const words = [`-pods=${podsFile}`, `-deadline=${deadlineMs}ms`, ...security.loadFlags, ...members.map(urlOf)];
+    const running = new GoLoad("overloadload", words);
+    load = running;
     await load.next();
     await capacityOf(load, surge.kinds, warmUpSeconds / Math.sqrt(surge.kinds.length));
-    for (const { pid } of trio.members) removals.push(limitCpu(pid as number, options.cores));
-    const capacity = await capacityOf(load, surge.kinds, capacitySeconds);
+    if (slowDisk !== undefined) writeFileSync(control, `/ 0 ${slowDisk.syncMsMax}`);
+    else for (const { pid } of trio.members) removals.push(limitCpu(pid as number, options.cores));
+    const measure = async (): Promise<Record<string, number>> =>
+      slowDisk === undefined
+        ? capacityOf(running, surge.kinds, capacitySeconds)
+        : Object.fromEntries(surge.kinds.map((kind) => [kind, slowDisk.perSecond]));
+    const capacity = await measure();
     const rates = surge.kinds.map((kind) => [kind, ((capacity[kind] ?? 0) * surge.factor) / surge.kinds.length]);
     const { attempts } = surge;
     const command = { seconds, rates: Object.fromEntries(rates), attempts, closed: attempts === undefined };
     const report = await load.next<SurgeReport>(JSON.stringify(command));
-    return { ...report, capacity, warnings: trio.members.flatMap(leadershipWarnings) };
+    return { ...report, capacity, capacityAfter: await measure(), warnings: trio.members.flatMap(leadershipWarnings) };
   } finally {
     await load?.close();
     await trio.close();
+    rmSync(control, { force: true });
     for (const remove of removals) remove();
   }
 }
@@ -80,13 +91,13 @@ function urlOf({ host, port }: Member): string {
   return `https://${host}:${port}`;
 }
 
-async function followerOf(trio: Trio, security: Security): Promise<Member> {
+async function memberOf(trio: Trio, security: Security, role: "follower" | "leader"): Promise<Member> {
   for (const member of trio.members) {
     const client = new EtcdClient({ endpoints: [urlOf(member)], tls: security.tlsOf("root") });
     const { header, leader } = await client.maintenance.status().finally(() => client.close());
-    if (header?.memberId !== leader) return member;
+    if ((header?.memberId === leader) === (role === "leader")) return member;
   }
-  throw new Error("no member is a follower");
+  throw new Error(`no member is a ${role}`);
 }
 
 function leadershipWarnings({ logFile }: Member): readonly string[] {
