@@ -148,6 +148,7 @@ test.each([
   [{ environment: { ETCD_BACKUP_URI: "s3://b/p" } }, "name it ETCD_BACKUP_URL,"],
   [{ file: "backup:\n  url: file:///b" }, "set backup-url at the top level"],
   [{ file: "name: a", environment: { ETCD_BACKUP_URL: "s3://b/p" } }, "set backup-url at the top level"],
+  [{ environment: { ETCD_DATA_DRI: "/var/lib/etcd" } }, "name it ETCD_DATA_DIR,"],
   [{ environment: { ETCD_DATADIR: "/var/lib/etcd" } }, "name it ETCD_DATA_DIR,"],
   [{ file: "data_dir: data" }, "would keep its data in the working directory; set data-dir at the top level"],
 ])("an ignored place for the backups or the data stops the start: %j", (input, remedy) => {
@@ -165,10 +166,10 @@ test.each([
   expect(outcome(flags, input)).toBe("run");
 });
 
-test.each(["--initial-cluster=default=http://localhost:2380", "--name=etcd-0 --join=etcd.svc --cluster-size=3 --join-token-file=t"])(
-  "ETCD_DISCOVERY changes nothing beside %s",
-  (flags) => {
-    const { config } = load(flags, { environment: { ETCD_DISCOVERY: "https://discovery.example.test/token" } });
-    expect(config.initialCluster).toBe(load(flags).config.initialCluster);
-  },
-);
+test.each([
+  "--initial-cluster=default=http://localhost:2380",
+  "--name=etcd-0 --join=etcd.svc --cluster-size=3 --join-token-file=t",
+])("ETCD_DISCOVERY changes nothing beside %s", (flags) => {
+  const { config } = load(flags, { environment: { ETCD_DISCOVERY: "https://discovery.example.test/token" } });
+  expect(config.initialCluster).toBe(load(flags).config.initialCluster);
+});

@@ -216,11 +216,17 @@ function resembledFlag(name: string): FlagName | undefined {
   const editsMax = letters.length < longNameLength ? 1 : 2;
   const [nearest, next] = [...flagNames, ...legacySettings.keys()]
     .filter((flag) => Math.abs(lettersOf(flag).length - letters.length) <= editsMax)
-    .map((flag) => ({ flag, edits: editDistance(letters, lettersOf(flag)) }))
+    .map((flag) => ({ flag, edits: editsBetween(letters, lettersOf(flag)) }))
     .filter(({ edits }) => edits <= editsMax)
     .sort((a, b) => a.edits - b.edits);
   if (nearest === undefined || nearest.edits === next?.edits) return otherNames.get(letters);
   return flagNames.find((flag) => flag === nearest.flag);
+}
+
+/** Two swapped letters count as one edit. */
+function editsBetween(one: string, other: string): number {
+  const edits = editDistance(one, other);
+  return edits === 2 && [...one].sort().join() === [...other].sort().join() ? 1 : edits;
 }
 
 function lettersOf(name: string): string {

@@ -6,6 +6,7 @@ import { encodeKeyValue, sizeKeyValue } from "@etcd-ts/api/mvccpb";
 import { ImageFile, layOutImage, writeImage } from "@etcd-ts/bbolt";
 import { encodeRevisionKey, runToEnd } from "@etcd-ts/store";
 import { afterAll, expect, test } from "vitest";
+import { liveDirectory } from "../../bootstrap/find-database.js";
 import { checkStoppedMember, withStoppedMember } from "../../bootstrap/stopped-member.js";
 import { configFromFlags } from "../../config/load-config.js";
 import { tableNames } from "../../database.js";
@@ -184,7 +185,7 @@ test("a restore goes without the checkpoint if the disk is short of space for it
   expect([names.includes("CURRENT"), names.includes("index")]).toEqual([true, false]);
 });
 
-test("whenever a restore stops, CURRENT is missing or the directory is whole", async () => {
+test("whenever a restore stops, its directory is refused or whole", async () => {
   const { env, restore, dataDir } = prepared(withSum(large));
   const copies = new Map();
   for (const name of ["open", "rename", "syncDirectory"]) {
@@ -202,7 +203,10 @@ test("whenever a restore stops, CURRENT is missing or the directory is whole", a
   await restore();
   expect([...copies.keys()].some((files) => files.includes("keys.tmp"))).toBe(true);
   const expected = await hashOf(env, large);
-  for (const copy of copies.values()) expect(await restoredHash(env, configOf(copy))).toEqual(expected);
+  const outcomes = [];
+  for (const copy of copies.values())
+    outcomes.push(await restoredHash(env, configOf(copy)).catch(({ message }) => /has not finished/.test(message)));
+  expect(outcomes).toEqual([...outcomes.slice(1).map(() => true), expected]);
 });
 
 test("what an interrupted restore leaves is refused, even if CURRENT is written by hand", async () => {
@@ -217,7 +221,7 @@ test("what an interrupted restore leaves is refused, even if CURRENT is written 
   await restore();
   writeFileSync(`${copy}/member/CURRENT`, "lmdb-1\n");
   const refusal = `a restore into ${copy}/member has not finished`;
-  await expect(checkStoppedMember(env, { config: configOf(copy) })).rejects.toThrow(refusal);
+  await expect(liveDirectory(env.disk, `${copy}/member`)).rejects.toThrow(refusal);
   await expect(restore({ dataDir: copy })).rejects.toThrow(refusal);
   await checkStoppedMember(env, { config: configOf(dataDir) });
 });
