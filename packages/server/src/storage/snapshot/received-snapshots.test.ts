@@ -409,7 +409,11 @@ test.each([/log\/0/, /CURRENT/])("a restore without room for %s leaves nothing t
     ...{ name: "a", initialCluster: `a=${url}`, initialClusterToken: "", advertisedPeerUrls: [url] },
   });
   await expect(restoring).rejects.toThrow("ENOSPC");
-  expect([await env.disk.list(`${root}/data`), await env.disk.list(`${root}/log`), openFiles.size]).toEqual([[], [], 0]);
+  expect([await env.disk.list(`${root}/data`), await env.disk.list(`${root}/log`), openFiles.size]).toEqual([
+    [],
+    [],
+    0,
+  ]);
 });
 
 test("a restore keeps a log that another process has put into its --wal-dir meanwhile", async () => {
