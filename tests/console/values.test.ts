@@ -60,7 +60,7 @@ const object = Buffer.from(JSON.parse(readFileSync(kubernetes, "utf8"))[0].store
 test("an empty cluster offers Import, which writes the right value or names the cause and line", async () => {
   await click("Import");
   await chooseFile(Buffer.from('{"keys":[\n{"key":"a","value":"caf\xe9"}]}', "latin1"));
-  await page.getByText("Line 2: The file is not valid UTF-8").waitFor();
+  await page.getByText("Line 2: The file is neither UTF-8 nor UTF-16").waitFor();
   await chooseFile('{"header":{},"kvs":[{"key":"YQ==","version":1}],"count":1}');
   await page.getByText("as in the output of --keys-only").waitFor();
   await chooseFile('{"keys":[{"key":"a","value":{"port": 80}},{"key":"b","value":9007199254740993}]}');
