@@ -194,6 +194,22 @@ export class KeyIndex {
     }
   }
 
+  /** As `visit`, from the last key to the first. */
+  visitDescending(lo: string, hi: string | undefined, visitor: KeyVisitor): void {
+    const keys = this.#keys;
+    if (keys.chunkCount === 0 || (hi !== undefined && hi <= lo)) return;
+    const firstChunkAt = keys.chunkIndexOf(lo);
+    const lastChunkAt = this.#lastChunkIndex(hi);
+    for (let chunkAt = lastChunkAt; chunkAt >= firstChunkAt; chunkAt--) {
+      const chunk = keys.chunk(chunkAt);
+      const start = chunkAt === firstChunkAt ? chunk.lowerBound(lo) : 0;
+      const end = hi !== undefined && chunkAt === lastChunkAt ? chunk.lowerBound(hi) : chunk.length;
+      for (let keyAt = end - 1; keyAt >= start; keyAt--) {
+        if (!visitor(chunk.slot(keyAt))) return;
+      }
+    }
+  }
+
   /**
    * Counts the keys in [lo, hi) that are live at `atRevision`. Each page of a list counts all keys behind it, so whole chunks
    * are skipped by their counters. Only one in which a key was created or deleted since is counted, once for all pages.

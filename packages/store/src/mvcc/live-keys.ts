@@ -1,7 +1,7 @@
 /** Visits the keys of an interval that exist at a revision, in slices. */
 
 import type { Budget, Task } from "../budget.js";
-import { KeyIndex, type KeyVisitor } from "./key-index.js";
+import type { KeyIndex, KeyVisitor } from "./key-index.js";
 import type { RecordStore } from "./record-store.js";
 
 /** Keys [lo, hi); `hi` undefined = no upper bound. */
@@ -57,27 +57,11 @@ export function* visitLive(
       return false;
     };
     if (order === "ascending") index.visit(lo, hi, visitor);
-    else visitDescending(index, lo, hi, visitor);
+    else index.visitDescending(lo, hi, visitor);
     if (last === undefined) return;
     if (order === "ascending") lo = keyAfter(last);
     else hi = last;
     yield;
-  }
-}
-
-/** As `KeyIndex.visit`, from the last key to the first. */
-function visitDescending(index: KeyIndex, lo: string, hi: string | undefined, visitor: KeyVisitor): void {
-  const { keys } = KeyIndex.partsOf(index);
-  if (keys.chunkCount === 0 || (hi !== undefined && hi <= lo)) return;
-  const firstChunkAt = keys.chunkIndexOf(lo);
-  const lastChunkAt = hi === undefined ? keys.chunkCount - 1 : keys.chunkIndexOf(hi);
-  for (let chunkAt = lastChunkAt; chunkAt >= firstChunkAt; chunkAt--) {
-    const chunk = keys.chunk(chunkAt);
-    const start = chunkAt === firstChunkAt ? chunk.lowerBound(lo) : 0;
-    const end = hi !== undefined && chunkAt === lastChunkAt ? chunk.lowerBound(hi) : chunk.length;
-    for (let keyAt = end - 1; keyAt >= start; keyAt--) {
-      if (!visitor(chunk.slot(keyAt))) return;
-    }
   }
 }
 
