@@ -116,11 +116,21 @@ function downtime(data: Dataset, smallCount: number): Measure {
         const response = await member.post("/v3/kv/range", JSON.stringify({ key: key.toString("base64") }));
         const [wallMs, memberCpuMs] = [performance.now() - startMs, await site.meter.cpuMs(member.pid)];
         assert.equal(JSON.parse(response?.body ?? "").kvs[0].value, value.toString("base64"));
-        assert.equal((await list(member.endpoint, data, count)).failed, 0);
+        await checkRestored(member, data, count);
         return { ...usage, wallMs, cpuMs: usage.cpuMs + memberCpuMs };
       }),
     );
   };
+}
+
+/** Go counts all remaining keys for each page of a list, so listing a million keys would take it many minutes. */
+const listedKeysMax = 10_000;
+
+async function checkRestored(member: Member, data: Dataset, count: number): Promise<void> {
+  const all = { key: btoa("\0"), range_end: btoa("\0"), count_only: true };
+  const response = await member.post("/v3/kv/range", JSON.stringify(all));
+  assert.equal(JSON.parse(response?.body ?? "").count, String(count));
+  assert.equal((await list(member.endpoint, data, Math.min(count, listedKeysMax))).failed, 0);
 }
 
 function row(name: string, measure: Measure): Row {
