@@ -1,4 +1,4 @@
-// The one thing that the launcher does for V8 before a member starts. See docs/internals/startup.md.
+// The one thing that a launcher does for V8 before a program opens a database. See docs/internals/startup.md.
 
 /**
  * V8 discards all optimised code that reads typed arrays when a process transfers its first buffer, which the database
