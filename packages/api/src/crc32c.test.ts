@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { crc32c } from "./crc32c.js";
+import { combineCrc32c, crc32c } from "./crc32c.js";
 import { encodeUtf8 } from "./utf8.js";
 
 /** Bit by bit, as the definition has it. */
@@ -37,4 +37,17 @@ it("continues from a finished value", () => {
       expect(crc32c(crc32c(0, bytes, 0, at), bytes, at)).toBe(crc32c(0, bytes));
     }),
   );
+});
+
+it("combines the checksums of two parts into that of the whole", () => {
+  const bytes = Uint8Array.from({ length: 0x12_3500 }, (_, i) => Math.imul(i, 0x9e37_79b1) >>> 24);
+  const sizes = [...Array(300).keys(), 0xfff, 0x1000, 0xffff, 0x1_0000, 0xe_dcba, 0x12_3456];
+  for (const [i, size] of sizes.entries()) {
+    const cut = i % 40;
+    const [first, second] = [crc32c(0, bytes, 0, cut), crc32c(0, bytes, cut, cut + size)];
+    // Blocks hold checksums as signed numbers.
+    for (const sign of [(crc) => crc, (crc) => crc | 0]) {
+      expect(combineCrc32c(sign(first), sign(second), size)).toBe(crc32c(0, bytes, 0, cut + size));
+    }
+  }
 });

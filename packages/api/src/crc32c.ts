@@ -55,3 +55,39 @@ export function crc32c(crc: number, bytes: Uint8Array, start = 0, end: number = 
   for (; i < end; i++) state = (state >>> 8) ^ (table[(state ^ (bytes[i] as number)) & 0xff] as number);
   return ~state >>> 0;
 }
+
+/**
+ * The checksum of two runs of bytes, one after the other, from the checksum of each. The second has fewer than 2^32 bytes.
+ * The result is an unsigned 32-bit number. Source: zlib's crc32_combine.
+ */
+export function combineCrc32c(first: number, second: number, secondBytes: number): number {
+  return (afterZeros(first | 0, secondBytes) ^ second) >>> 0;
+}
+
+/** zeroTables[place * 16 + digit] is for digit · 16^place bytes. Each is made at its first use. */
+const zeroTables = new Array<Int32Array | undefined>(8 * 16).fill(undefined);
+
+/** The state of the register after `count` zero bytes. That is linear in the state, so each four bits are looked up alone. */
+function afterZeros(start: number, count: number): number {
+  let state = start;
+  for (let place = 0, left = count; left !== 0; place++, left >>>= 4) {
+    const digit = left & 0xf;
+    if (digit === 0) continue;
+    const table = zeroTables[place * 16 + digit] ?? makeZeroTable(place, digit);
+    let next = 0;
+    for (let at = 0; at < 8 * 16; at += 16, state >>>= 4) next ^= table[at + (state & 0xf)] as number;
+    state = next;
+  }
+  return state;
+}
+
+/** table[k * 16 + n]: what becomes of the state n · 16^k. */
+function makeZeroTable(place: number, digit: number): Int32Array {
+  const table = new Int32Array(8 * 16);
+  for (let at = 0; at < table.length; at++) {
+    const state = afterZeros((at & 0xf) << (4 * (at >>> 4)), digit * 16 ** place - 1);
+    table[at] = (state >>> 8) ^ (tables[state & 0xff] as number);
+  }
+  zeroTables[place * 16 + digit] = table;
+  return table;
+}

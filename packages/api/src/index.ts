@@ -7,7 +7,7 @@ export { assert } from "./assert.js";
 export { type Base64Writer, decodeBase64, encodeBase64, writeBase64 } from "./base64.js";
 export { brand } from "./brand.js";
 export { bytesFromLatin1, compareBytes, concatBytes, equalBytes, latin1FromBytes, writeLatin1 } from "./bytes.js";
-export { crc32c } from "./crc32c.js";
+export { combineCrc32c, crc32c } from "./crc32c.js";
 export { DecodeError, isDecodeError } from "./decode-error.js";
 export { decodeForLog, type LoggableRequest } from "./decode-for-log.js";
 export type { FieldDescriptor } from "./descriptor.js";

@@ -30,8 +30,8 @@ export const tableNames: readonly [...BucketName[], "overflow", "owner"] = [
 export const storedTableNames: readonly string[] = [...tableNames, "checksums"];
 export const checksumsTable: number = tableNames.length;
 
-/** A committed row; both views are valid during the call only. False ends the scan. */
-export type DatabaseRowVisitor = (key: Uint8Array, value: Uint8Array) => boolean;
+/** A committed row; both views are valid during the call only. False ends the scan. `checksum` is as for `RecordVisitor`. */
+export type DatabaseRowVisitor = (key: Uint8Array, value: Uint8Array, checksum?: number) => boolean;
 
 export interface DatabaseSize {
   /** The number of bytes allocated, free pages included. */

@@ -42,9 +42,15 @@ export const bucketNames: readonly BucketName[] = [
 
 /**
  * Receives a row. `value` is a view that is valid only during the call: copy what must outlive it.
- * Returning false ends the scan.
+ * Returning false ends the scan. `checksum` is the CRC-32C of the row's key and value, if they were just checked against one.
  */
-export type RecordVisitor = (main: number, sub: number, tombstone: boolean, value: Uint8Array) => boolean;
+export type RecordVisitor = (
+  main: number,
+  sub: number,
+  tombstone: boolean,
+  value: Uint8Array,
+  checksum?: number,
+) => boolean;
 export type RowVisitor = (key: Uint8Array, value: Uint8Array) => boolean;
 
 export interface Backend {

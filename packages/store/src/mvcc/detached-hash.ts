@@ -77,9 +77,9 @@ export class DetachedHash {
     const { backend, index, crc32c, compactRevision } = this.#ports;
     const check = new RowCheck(backend, index, compactRevision);
     const hasher = new KeyValueHasher(crc32c, { compactRevision: previous, revision }, undefined);
-    const add: RowSink = (main, sub, tombstone, value) => {
+    const add: RowSink = (main, sub, tombstone, value, checksum) => {
       check.add(main, sub, tombstone, value);
-      hasher.write(main, sub, tombstone, value);
+      hasher.write(main, sub, tombstone, value, checksum);
     };
     // When nothing is kept, etcd hashes the older rows all the same.
     yield* scanTask(this.#keepsAny ? after : before, { lo: 0, hi: previous + 1 }, add, budget);
@@ -117,8 +117,8 @@ function* scanTask(
   while (next !== undefined) {
     const from: { main: number; sub: number } = next;
     next = undefined;
-    state.scanRecords(from.main, from.sub, hi, (main, sub, tombstone, value) => {
-      add(main, sub, tombstone, value);
+    state.scanRecords(from.main, from.sub, hi, (main, sub, tombstone, value, checksum) => {
+      add(main, sub, tombstone, value, checksum);
       budget.left -= 1 + value.length / bytesPerUnit;
       if (budget.spent) next = { main, sub: sub + 1 };
       return next === undefined;

@@ -2,9 +2,9 @@
  * Hashes over the bucket `key`, by which members compare their data. Source: server/storage/mvcc/hash.go.
  */
 
+import { combineCrc32c } from "@etcd-ts/api";
 import type { Backend } from "../backend.js";
 import type { Budget, Task } from "../budget.js";
-import { copyBytes } from "../records/copy-bytes.js";
 import type { KeyIndex } from "./key-index.js";
 import type { RangeRefusal, ReadBounds } from "./range.js";
 import { revisionKeySize, tombstoneKeySize, writeRevisionKey } from "./revision-key.js";
@@ -22,8 +22,6 @@ export interface KeyValueHash {
 
 const bucketName = Uint8Array.of(0x6b, 0x65, 0x79);
 
-const gatheredBytesMax = 4096;
-
 /** Hashes rows in revision order; which rows count is decided by the three arguments. */
 export class KeyValueHasher {
   readonly #crc32c: Crc32c;
@@ -33,9 +31,6 @@ export class KeyValueHasher {
   readonly #isKept: ((record: Uint8Array, main: number, sub: number) => boolean) | undefined;
   readonly #keyBytes = new Uint8Array(tombstoneKeySize);
   readonly #putKeyBytes = this.#keyBytes.subarray(0, revisionKeySize);
-  /** Small rows that follow those of `#crc`. A call of the CRC for each would cost more than their bytes. */
-  readonly #gathered = new Uint8Array(gatheredBytesMax);
-  #gatheredBytes = 0;
   #crc: number;
 
   constructor(
@@ -50,31 +45,23 @@ export class KeyValueHasher {
     this.#crc = crc32c(0, bucketName);
   }
 
-  write(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
+  /** The arguments are those of a `RecordVisitor`. With a checksum, the row's bytes are not read a second time. */
+  write(main: number, sub: number, tombstone: boolean, value: Uint8Array, checksum?: number): void {
     if (main > this.#revision) return;
     if (main <= this.#compactRevision) {
       if (this.#isKept !== undefined && !this.#isKept(value, main, sub)) return;
       if (main === this.#compactRevision && tombstone) return;
     }
-    writeRevisionKey(this.#keyBytes, main, sub, tombstone);
-    this.#add(tombstone ? this.#keyBytes : this.#putKeyBytes);
-    this.#add(value);
+    const key = tombstone ? this.#keyBytes : this.#putKeyBytes;
+    if (checksum !== undefined) this.#crc = combineCrc32c(this.#crc, checksum, key.length + value.length);
+    else {
+      writeRevisionKey(key, main, sub, tombstone);
+      this.#crc = this.#crc32c(this.#crc32c(this.#crc, key), value);
+    }
   }
 
   get hash(): number {
-    this.#flush();
     return this.#crc;
-  }
-
-  #add(bytes: Uint8Array): void {
-    if (this.#gatheredBytes + bytes.length > gatheredBytesMax) this.#flush();
-    if (bytes.length > gatheredBytesMax) this.#crc = this.#crc32c(this.#crc, bytes);
-    else this.#gatheredBytes = copyBytes(bytes, 0, bytes.length, this.#gathered, this.#gatheredBytes);
-  }
-
-  #flush(): void {
-    this.#crc = this.#crc32c(this.#crc, this.#gathered.subarray(0, this.#gatheredBytes));
-    this.#gatheredBytes = 0;
   }
 }
 
@@ -122,9 +109,9 @@ export function* hashRowsTask(
   while (next !== undefined) {
     const from: { main: number; sub: number } = next;
     next = undefined;
-    backend.scanRecords(from.main, from.sub, hashRevision + 1, (main, sub, tombstone, value) => {
+    backend.scanRecords(from.main, from.sub, hashRevision + 1, (main, sub, tombstone, value, checksum) => {
       check.add(main, sub, tombstone, value);
-      hasher.write(main, sub, tombstone, value);
+      hasher.write(main, sub, tombstone, value, checksum);
       budget.left -= 1 + value.length / bytesPerUnit;
       if (!budget.spent) return true;
       next = { main, sub: sub + 1 };

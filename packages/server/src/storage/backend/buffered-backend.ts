@@ -254,13 +254,13 @@ export class BufferedBackend implements Backend {
     const loSize = writeRevisionKey(lo, loMain, loSub, false);
     writeUint64(hi, 0, hiMain);
     let goesOn = true;
-    this.#database.scan(keyTable, lo.subarray(0, loSize), hi, (key, value) => {
+    this.#database.scan(keyTable, lo.subarray(0, loSize), hi, (key, value, checksum) => {
       const main = readMain(key);
       const order = readSub(key) * 2 + (isTombstoneKey(key) ? 1 : 0);
       goesOn = merge.visitBefore(main, order, visit);
       if (!goesOn) return false;
       if (merge.has(main, order)) return true;
-      goesOn = visit(main, Math.floor(order / 2), order % 2 === 1, value);
+      goesOn = visit(main, Math.floor(order / 2), order % 2 === 1, value, checksum);
       return goesOn;
     });
     if (goesOn) merge.visitBefore(hiMain, 0, visit);

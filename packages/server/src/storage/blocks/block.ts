@@ -13,7 +13,7 @@
  * readable, and a row that moves to another block takes its checksum along: rewriting cannot make damage look intact.
  */
 
-import { assert } from "@etcd-ts/api";
+import { assert, combineCrc32c } from "@etcd-ts/api";
 import type { Digest } from "../../env.js";
 import { compareKey, int32At, setInt32 } from "./fields.js";
 import type { Lz4 } from "./lz4.js";
@@ -170,6 +170,20 @@ export class Block {
     const seed = this.keyChecksum(position, codec);
     const found = codec.crc32c(seed, this.bytes, this.#valueAt(position), this.#valueAt(position + 1));
     return (found | 0) === this.checksum(position);
+  }
+
+  /**
+   * Whether the rows from `start` up to `end` match their checksums. One CRC of all their values is compared with what those
+   * checksums give for it, because a call for each small value would cost more than its bytes.
+   */
+  areIntact(start: number, end: number, codec: Codec): boolean {
+    let expected = 0;
+    for (let position = start; position < end; position++) {
+      // A CRC is linear, so the key's checksum cancels the key in the row's.
+      const before = expected ^ this.keyChecksum(position, codec);
+      expected = combineCrc32c(before, this.checksum(position), this.#valueAt(position + 1) - this.#valueAt(position));
+    }
+    return codec.crc32c(0, this.bytes, this.#valueAt(start), this.#valueAt(end)) === expected;
   }
 
   /**

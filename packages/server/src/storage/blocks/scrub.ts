@@ -70,6 +70,7 @@ function isStored({ raw }: BlockSource, root: Root): boolean {
 function checkLeaf(source: BlockSource, table: number, reference: Reference, findings: ScrubFinding[]): number {
   const stored = readBlock(source, table, reference);
   const leaf = stored.isPlain ? stored : stored.decodeInto(buffer.take(stored.decodedSize), source.codec);
+  if (leaf.areIntact(0, leaf.count, source.codec)) return leaf.decodedSize;
   for (let position = 0; position < leaf.count; position++) {
     if (isDeleted(reference, position) || leaf.isIntact(position, source.codec)) continue;
     const row = { table, key: leaf.key(position).slice(), value: leaf.value(position).slice() };

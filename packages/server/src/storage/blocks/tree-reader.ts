@@ -71,9 +71,11 @@ export class TreeReader {
         const end = hi === undefined ? stored.count : stored.lowerBound(hi);
         if (start >= end) continue;
         const leaf = stored.decodeInto(buffer.take(stored.decodedSize), this.#source.codec);
+        const areIntact = leaf.areIntact(start, end, this.#source.codec);
         for (let position = start; position < end; position++) {
           if (isDeleted(reference, position)) continue;
-          if (!visit(leaf.key(position), this.#checkedValue(table, leaf, position))) return;
+          const value = areIntact ? leaf.value(position) : this.#checkedValue(table, leaf, position);
+          if (!visit(leaf.key(position), value, leaf.checksum(position))) return;
         }
       }
     } finally {
@@ -93,11 +95,12 @@ export class TreeReader {
       const start = stored.lowerBound(lo);
       if (start === stored.count) continue;
       const leaf = stored.isPlain ? stored : stored.decodeInto(leafBuffer.take(stored.decodedSize), codec);
+      const areIntact = leaf.areIntact(start, leaf.count, codec);
       const rows: Entry[] = [];
       for (let position = start; position < leaf.count; position++) {
         if (isDeleted(reference, position)) continue;
-        const value = this.#checkedValue(table, leaf, position);
-        rows.push({ key: leaf.key(position), value, checksum: leaf.checksum(position) });
+        if (!areIntact) this.#checkedValue(table, leaf, position);
+        rows.push(leaf.entry(position));
       }
       if (rows.length > 0 && !visit(leafToCopy(stored, rows, codec))) return;
     }

@@ -96,8 +96,8 @@ function stateOf(pinned: PinnedDatabase): HeldState {
   return {
     get: (bucket, key) => pinned.get(tableNames.indexOf(bucket), key),
     scanRecords: (loMain, loSub, hiMain, visit) =>
-      pinned.scan(keyTable, revisionKey(loMain, loSub), revisionKey(hiMain, 0), (key, value) =>
-        visit(readMain(key), readSub(key), isTombstoneKey(key), value),
+      pinned.scan(keyTable, revisionKey(loMain, loSub), revisionKey(hiMain, 0), (key, value, checksum) =>
+        visit(readMain(key), readSub(key), isTombstoneKey(key), value, checksum),
       ),
   };
 }

@@ -36,8 +36,8 @@ export const repairBugs: readonly Bug[] = [
     name: "damaged-row-copied",
     history: "our own: a follower that needs a snapshot receives the damaged value of the leader's database",
     file: "server/src/storage/blocks/tree-reader.ts",
-    find: "visit(leaf.key(position), this.#checkedValue(table, leaf, position))",
-    replace: "visit(leaf.key(position), leaf.value(position))",
+    find: "const areIntact = leaf.areIntact(start, end, this.#source.codec);",
+    replace: "const areIntact = true;",
     replay: { seed: 8, overrides: { ...lagging, faults: ["damage", "isolate"], faultIntervalMs: 300 } },
   },
   {
