@@ -19,6 +19,10 @@ import type { WorkerData, WorkerRequest, WorkerResponse, WorkerResults } from ".
 import { checkSpace, commitBatch, SpaceShortage, type TableStats } from "./lmdb-commit.js";
 import { LmdbPreloader } from "./lmdb-preloader.js";
 
+// V8 discards this thread's optimised code when it transfers its first buffer: see docs/internals/startup.md.
+const firstBuffer = new ArrayBuffer(1);
+structuredClone(firstBuffer, { transfer: [firstBuffer] });
+
 const { gate, directory, tableNames, maxDbs, mapSize, freeMin }: WorkerData = workerData;
 const binary = { keyEncoding: "binary", encoding: "binary" } as const;
 const lmdb = passGate(gate, () => {
