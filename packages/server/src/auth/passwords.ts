@@ -6,7 +6,7 @@
 import { encodeBase64, encodeUtf8 } from "@etcd-ts/api";
 import type { Bcrypt, Clock } from "../env.js";
 import type { Refusal } from "../refusal.js";
-import { FairQueue } from "../scheduler/fair-queue.js";
+import { FairQueue, type Timed } from "../scheduler/fair-queue.js";
 import { quantumMs } from "../scheduler/limits.js";
 import type { Overload, TimedCall } from "../scheduler/overload.js";
 
@@ -47,14 +47,9 @@ export class Passwords {
   #nobodysHash: Uint8Array | undefined;
 
   /** `cost` is the value of `--bcrypt-cost`. */
-  constructor(
-    bcrypt: Bcrypt,
-    cost: number,
-    waiting: FairQueue<() => void> = new FairQueue("passwords"),
-    overload?: SignInOverload,
-  ) {
+  constructor(bcrypt: Bcrypt, cost: number, waiting?: FairQueue<() => void>, overload?: SignInOverload) {
     this.#overload = overload;
-    this.#waiting = waiting;
+    this.#waiting = waiting ?? new FairQueue("passwords", overload?.clock);
     this.#bcrypt = bcrypt;
     this.#cost = cost;
   }
@@ -85,23 +80,18 @@ export class Passwords {
     request?: TimedCall | Pick<TimedCall, "ended">,
   ): Promise<{ readonly matches: boolean } | Refused> {
     const isHash = hash !== undefined && hash.length > 0;
-    const queuedMs = this.#overload?.clock.now() ?? 0;
-    return this.#queued(name, async () => {
-      if (request !== undefined && !this.#begins(name, request, queuedMs)) return abandoned;
+    const rule = this.#overload?.rule;
+    const timed = rule && request !== undefined && "arrivedMs" in request ? { call: request, rule } : undefined;
+    const compare = async (): Promise<{ readonly matches: boolean } | Refused> => {
+      if (request?.ended === true) return abandoned;
       const hasWaited = this.#waiting.depth > 0;
       const matches = await this.#bcrypt.verify(encodeUtf8(password), isHash ? hash : await this.#hashOfNobody());
-      if (this.#overload !== undefined) {
-        const { clock, rule } = this.#overload;
-        if (hasWaited && request?.ended === true && "arrivedMs" in request) rule.missed(request, clock.now());
-        rule.served(clock.now());
-      }
+      const nowMs = this.#overload?.clock.now() ?? 0;
+      if (hasWaited && timed?.call.ended === true) rule?.missed(timed.call, nowMs);
+      rule?.served(nowMs);
       return { matches: isHash && matches };
-    });
-  }
-
-  #begins(name: string, request: TimedCall | Pick<TimedCall, "ended">, queuedMs: number): boolean {
-    if (this.#overload === undefined || !("arrivedMs" in request)) return !request.ended;
-    return this.#overload.rule.begins(request, queuedMs, this.#overload.clock.now(), this.#waiting.waitingBeside(name));
+    };
+    return this.#queued(name, compare, timed);
   }
 
   async #hashOfNobody(): Promise<Uint8Array> {
@@ -109,10 +99,10 @@ export class Passwords {
     return this.#nobodysHash;
   }
 
-  async #queued<Result>(name: string, job: () => Promise<Result>): Promise<Result | Refused> {
+  async #queued<Result>(name: string, job: () => Promise<Result>, timed?: Timed): Promise<Result | Refused> {
     if (this.#running >= this.#bcrypt.parallelMax) {
       if (this.#waiting.rejects(name)) return { refusal: "requestTooManyRequests" };
-      await new Promise<void>((start) => this.#waiting.push(name, start));
+      await new Promise<void>((start) => this.#waiting.push(name, start, 0, timed));
     } else this.#running++;
     const beganMs = this.#overload?.clock.now() ?? 0;
     const refusals = this.#overload?.otherRefusals() ?? 0;

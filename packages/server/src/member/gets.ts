@@ -101,10 +101,11 @@ export class Gets {
   }
 
   #scheduleGet<Result>(requester: RequestContext, read: ShortRead<Result>): void {
-    this.#queues.inTime("gets", this.#overload, requester, read.keptBytes, () => {
+    const begin = (): void => {
       this.#readNow(requester, read);
       this.#ports.scheduler.chargeLater((read.responseBytes ?? 0) / getResponses.bytesPerMs);
-    });
+    };
+    this.#queues.withinShare(requester, read.keptBytes, begin, this.#overload, "gets");
   }
 
   #readNow<Result>(requester: RequestContext, read: ShortRead<Result>): void {

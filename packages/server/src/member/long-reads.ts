@@ -10,9 +10,8 @@ import { StatusCode } from "@etcd-ts/grpc";
 import type { SlicedRead } from "@etcd-ts/store";
 import { Fetches } from "@etcd-ts/store";
 import type { LimitStatus } from "../refusal.js";
-import { type EarlierQueue, type FairQueue, type Flow, memberFlow } from "../scheduler/fair-queue.js";
+import { type EarlierQueue, type FairQueue, type Flow, memberFlow, type Timed } from "../scheduler/fair-queue.js";
 import { longReads, quantumMs } from "../scheduler/limits.js";
-import type { OthersWaiting } from "../scheduler/overload.js";
 import type { WorkQueue } from "../scheduler/scheduler.js";
 import { isDamage } from "../storage/checksums/damage.js";
 
@@ -30,12 +29,10 @@ export interface ReadBudget {
 }
 
 /** See scheduler/overload.ts and send-wait.ts. */
-export interface ReadTiming {
+export interface ReadTiming extends Timed {
   isOverloaded(): boolean;
   hasSendBacklog(): boolean;
   afterSendBacklog(resume: () => void): void;
-  /** Asked when the read leaves the queue, in which others may wait. With false, the request has ended. */
-  mayBegin(others: OthersWaiting): boolean;
 }
 
 export function responseTooLarge(bytesMax: number): LimitStatus {
@@ -55,7 +52,7 @@ const unlimited: ReadMemory = { sharedBytesMax: Number.POSITIVE_INFINITY, aloneB
 
 export class LongReads {
   readonly #slices: WorkQueue;
-  readonly #waiting: FairQueue<() => void>;
+  readonly #waiting: FairQueue<(mayBegin: boolean) => void>;
   /** What the waiting reads have gathered in their first slices. */
   #waitingBytes = 0;
   /** The flow of each running read. */
@@ -67,7 +64,7 @@ export class LongReads {
   readonly #paused: (() => void)[] = [];
   readonly #memory: ReadMemory;
 
-  constructor(slices: WorkQueue, waiting: FairQueue<() => void>, memory: ReadMemory = unlimited) {
+  constructor(slices: WorkQueue, waiting: FairQueue<(mayBegin: boolean) => void>, memory: ReadMemory = unlimited) {
     this.#memory = memory;
     this.#slices = slices;
     this.#waiting = waiting;
@@ -140,9 +137,9 @@ export class LongReads {
       isOver = true;
     };
     const enqueue = (): void =>
-      this.#enqueue(read, flow, keptBytes, () => {
+      this.#enqueue(read, flow, keptBytes, budget?.timing, (mayBegin) => {
         const timing = budget?.timing;
-        if (timing?.mayBegin(this.#waiting.waitingBeside(flow)) === false) giveUp();
+        if (!mayBegin) giveUp();
         if (isOver) this.#release(flow);
         else if (timing === undefined) this.#slices.defer(begin, flow);
         else timing.afterSendBacklog(() => this.#slices.defer(begin, flow));
@@ -157,16 +154,22 @@ export class LongReads {
     return timing?.isOverloaded() === true ? overloadedUnits : contendedUnits;
   }
 
-  #enqueue(read: SlicedRead<unknown>, flow: Flow, requestBytes: number, begin: () => void): void {
+  #enqueue(
+    read: SlicedRead<unknown>,
+    flow: Flow,
+    requestBytes: number,
+    timed: Timed | undefined,
+    begin: (mayBegin: boolean) => void,
+  ): void {
     const fits = this.#waitingBytes + read.keptBytes <= this.#memory.sharedBytesMax * keepingShare;
     if (!fits || this.#waiting.depth >= keepingMax) read.suspend();
     const { keptBytes } = read;
     this.#waitingBytes += keptBytes;
-    const leave = (): void => {
+    const leave = (mayBegin: boolean): void => {
       this.#waitingBytes -= keptBytes;
-      begin();
+      begin(mayBegin);
     };
-    this.#waiting.push(flow, leave, requestBytes);
+    this.#waiting.push(flow, leave, requestBytes, timed);
     this.#beginNext();
   }
 
@@ -199,7 +202,7 @@ export class LongReads {
       if (next === undefined) return;
       this.#running.push(next.flow);
       this.#waiting.charge(next.flow, quantumMs);
-      next.item();
+      next.item(next.mayBegin);
     }
   }
 }

@@ -6,7 +6,6 @@ import type { ReadType } from "../metrics/read-times.js";
 import { memberFlow } from "../scheduler/fair-queue.js";
 import { keptBytesBudget } from "../scheduler/kept-bytes.js";
 import type { Overload } from "../scheduler/overload.js";
-import type { WorkQueue } from "../scheduler/scheduler.js";
 import type { RequestContext } from "./request-context.js";
 import type { RequestPorts } from "./request-ports.js";
 
@@ -45,42 +44,23 @@ export class ReadQueues {
   }
 
   /** Calls `begin`, which may take a slice's time, in an iteration that has time for it; refuses when too many wait. */
-  withinShare(requester: RequestContext, keptBytes: number, begin: () => void): void {
-    this.#schedule(this.#ports.scheduler.queues.reads, requester, keptBytes, begin);
-  }
-
-  /** As `withinShare`, under the overload rule. */
-  inTime(
-    name: "gets" | "reads",
-    overload: Overload,
+  withinShare(
     requester: RequestContext,
     keptBytes: number,
     begin: () => void,
-  ): void {
-    const { clock, scheduler } = this.#ports;
-    const queue = scheduler.queues[name];
-    const queuedMs = clock.now();
-    this.#schedule(queue, requester, keptBytes, begin, () =>
-      overload.begins(requester, queuedMs, clock.now(), queue.waitingBeside(requester.flow ?? memberFlow)),
-    );
-  }
-
-  #schedule(
-    queue: WorkQueue,
-    requester: RequestContext,
-    keptBytes: number,
-    begin: () => void,
-    mayBegin?: () => boolean,
+    rule?: Overload,
+    name: "gets" | "reads" = "reads",
   ): void {
     const { flow = memberFlow } = requester;
+    const queue = this.#ports.scheduler.queues[name];
     if (queue.rejects(flow)) return requester.refuse("requestTooManyRequests");
     const work = (): void => {
       try {
-        if (mayBegin?.() ?? !requester.ended) begin();
+        if (!requester.ended) begin();
       } catch (error) {
         requester.failed(error);
       }
     };
-    queue.run(work, keptBytes, flow);
+    queue.run(work, keptBytes, flow, rule && { call: requester, rule });
   }
 }

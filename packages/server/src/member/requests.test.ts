@@ -357,7 +357,7 @@ describe("read", () => {
     ])("are refused behind %d of %d bytes, until those are done", (count, keptBytes) => {
       for (let i = 0; i < 3 + count + 1; i++) ask("a", keptBytes);
       expect(turns()[0]).toBe("a,a,a,requestTooManyRequests");
-      expect(reads.isFull).toBe(false);
+      expect(reads.depth()).toBe(0);
     });
 
     test("hashes wait among them, and let go of their revision when they are given up", () => {

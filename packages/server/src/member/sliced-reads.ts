@@ -41,10 +41,8 @@ export class SlicedReads {
     if (this.#refusesRangeEarly(requester, read)) return;
     const start = (): void => this.#readInSlices(requester, read, done);
     // A stream comes here for each of its parts, and its client decides how long that takes.
-    const begin = (): void =>
-      read.type === "RangeStream"
-        ? this.#queues.withinShare(requester, read.keptBytes, start)
-        : this.#queues.inTime("reads", this.#ranges, requester, read.keptBytes, start);
+    const rule = read.type === "RangeStream" ? undefined : this.#ranges;
+    const begin = (): void => this.#queues.withinShare(requester, read.keptBytes, start, rule);
     if (!read.isSerializable) return this.#queues.confirm(requester, begin, read.type, read.keptBytes);
     this.#queues.serializableAtMs = this.#ports.clock.now();
     begin();
@@ -87,7 +85,7 @@ export class SlicedReads {
         requester.failed(error);
       }
     };
-    this.#queues.inTime("reads", this.#ports.writes.overload, requester, keptBytes, () => {
+    const begin = (): void => {
       let isChecked = false;
       const checked: typeof finish = (result) => {
         isChecked = true;
@@ -96,7 +94,8 @@ export class SlicedReads {
       const giveUp = this.#longReads.run(check, checked, undefined, requester.flow, keptBytes);
       // `done` may have set a callback of its own.
       if (!isChecked) requester.onCancel(giveUp);
-    });
+    };
+    this.#queues.withinShare(requester, keptBytes, begin, this.#ports.writes.overload);
   }
 
   /** A short range is left to the queues, because it ends in its first slice and may pass the long ones. */
@@ -160,7 +159,8 @@ export class SlicedReads {
       isOverloaded: () => this.#ranges.missedMsAt(queuedMs) > 0,
       hasSendBacklog: () => hasSendBacklog(call),
       afterSendBacklog: (resume) => afterSendBacklog(clock, call, resume),
-      mayBegin: (others) => this.#ranges.begins(requester, queuedMs, clock.now(), others),
+      call: requester,
+      rule: this.#ranges,
     };
   }
 

@@ -1,6 +1,7 @@
 /**
- * A bounded queue that serves its flows in equal shares of cost, and each flow in the order of arrival. The cost of a request
- * is charged after it has left the queue, so it may be measured.
+ * The one kind of queue in which requests wait. It is bounded, serves its flows in equal shares of cost and each flow in the order
+ * of arrival, and applies the overload rule to the calls that leave it. The cost of a request is charged after it has left, so it
+ * may be measured. The owner limits the work in flight.
  *
  * Source: Shreedhar and Varghese, "Efficient Fair Queuing using Deficit Round Robin".
  */
@@ -9,8 +10,8 @@ import type { Clock } from "../env.js";
 import type { Histogram } from "../metrics/histogram.js";
 import type { Cell } from "../metrics/labelled.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
-import { fullQueue, type QueueLimits, type QueueName, quantumMs, queueLimits } from "./limits.js";
-import type { OthersWaiting } from "./overload.js";
+import { fullQueue, overload, type QueueLimits, type QueueName, quantumMs, queueLimits } from "./limits.js";
+import type { Overload, TimedCall } from "./overload.js";
 
 /** Whose request it is: a user, else the name in a client certificate, else a connection. */
 export type Flow = string;
@@ -22,6 +23,15 @@ export interface Queued<Item> {
   readonly item: Item;
   readonly bytes: number;
   readonly sinceMs: number;
+  readonly timed: Timed | undefined;
+  /** `shift` clears it if the call has ended, or is refused now. */
+  mayBegin: boolean;
+}
+
+/** A call, and the rule for its kind. */
+export interface Timed {
+  readonly call: TimedCall;
+  readonly rule: Overload;
 }
 
 /** A queue whose items come here next. */
@@ -71,18 +81,8 @@ export class FairQueue<Item> {
     return this.#bytes;
   }
 
-  get isFull(): boolean {
-    return this.#load(this.#depth, this.#bytes) >= 1;
-  }
-
   depthOf(flow: Flow): number {
     return this.#depth === 0 ? 0 : (this.#flows.get(flow)?.waiting.length ?? 0);
-  }
-
-  /** For `Overload.begins`. */
-  waitingBeside(flow: Flow): OthersWaiting {
-    const ofFlow = this.depthOf(flow);
-    return { all: this.#depth, ofFlow, flows: this.#waitingFlows - Math.sign(ofFlow) };
   }
 
   /** About how many items would leave before a further one of the flow. It is 0 for a flow that has none waiting. */
@@ -102,24 +102,24 @@ export class FairQueue<Item> {
     return true;
   }
 
-  /** `bytes`: what the item keeps in memory. A caller who knows the time saves reading the clock, here and in `shift`. */
-  push(flow: Flow, item: Item, bytes = 0, nowMs?: number): void {
+  /** `bytes`: what the item keeps in memory. */
+  push(flow: Flow, item: Item, bytes = 0, timed?: Timed): void {
     let state = this.#flows.get(flow);
     if (state === undefined) {
       state = { flow, waiting: new Fifo(), bytes: 0, creditMs: quantumMs };
       this.#flows.set(flow, state);
       this.#round.push(state);
     }
-    state.waiting.push({ flow, item, bytes, sinceMs: nowMs ?? this.#clock?.now() ?? 0 });
+    state.waiting.push({ flow, item, bytes, sinceMs: this.#clock?.now() ?? 0, timed, mayBegin: true });
     this.#count(state, 1, bytes);
   }
 
   /** Takes the next item out; with `isEligible`, the next of a flow that passes it. */
-  shift(isEligible?: (flow: Flow) => boolean, nowMs?: number): Queued<Item> | undefined {
+  shift(isEligible?: (flow: Flow) => boolean): Queued<Item> | undefined {
     for (let passed = 0; this.#depth > 0 && passed < this.#round.length; ) {
       const state = this.#round.first as FlowState<Item>;
       const mayRun = isEligible?.(state.flow) !== false;
-      if (mayRun && state.creditMs > 0 && state.waiting.length > 0) return this.#take(state, nowMs);
+      if (mayRun && state.creditMs > 0 && state.waiting.length > 0) return this.#begin(state);
       this.#round.shift();
       if (state.creditMs > 0 && state.waiting.length === 0) {
         this.#flows.delete(state.flow);
@@ -147,10 +147,26 @@ export class FairQueue<Item> {
     if (state !== undefined) state.creditMs -= costMs;
   }
 
-  #take(state: FlowState<Item>, nowMs?: number): Queued<Item> {
+  #begin(state: FlowState<Item>): Queued<Item> {
+    const nowMs = this.#clock?.now() ?? 0;
+    const queued = this.#take(state, nowMs);
+    const { timed, sinceMs } = queued;
+    if (timed === undefined) return queued;
+    const own = state.waiting.length;
+    // Nothing could be served instead of the last call. A flow with far fewer calls than the others has waited because the
+    // queue stood still, and serving it costs them little.
+    const othersMean = (this.#depth - own) / Math.max(1, this.#waitingFlows - Math.sign(own));
+    const isSpared = this.#depth === 0 || (own + 1) * overload.lightFactor <= othersMean;
+    // A flow's only call has delayed nobody, so only this queue counts for it.
+    const waitedMs = isSpared ? 0 : nowMs - (own > 0 ? timed.call.arrivedMs : sinceMs);
+    queued.mayBegin = timed.rule.begins(timed.call, sinceMs, nowMs, waitedMs);
+    return queued;
+  }
+
+  #take(state: FlowState<Item>, nowMs: number = this.#clock?.now() ?? 0): Queued<Item> {
     const queued = state.waiting.shift() as Queued<Item>;
     this.#count(state, -1, -queued.bytes);
-    this.#series?.waits.observe(((nowMs ?? this.#clock?.now() ?? 0) - queued.sinceMs) / 1000);
+    this.#series?.waits.observe((nowMs - queued.sinceMs) / 1000);
     if (this.#depth === 0) {
       this.#flows.clear();
       this.#round = new Fifo();

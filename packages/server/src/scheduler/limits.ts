@@ -163,8 +163,12 @@ export const writes = {
   /** The least target rises to this for writes of `largeBytes`, of which the usual window holds too few to keep all members busy. */
   largeTargetMsMin: 32,
   largeBytes: 100_000,
-  /** The window counts as shared for this long after writes of two flows were seen. */
+  /** A writer is remembered for this long, and this part of its bytes from one tick to the next. Further writers are not. */
   sharedForMs: 3000,
+  keptPerTick: 0.93,
+  writersMax: 10_000,
+  /** Outside an overload, the window lets this rate pass, as far as `evenWindowBytesMin` does. */
+  slowBytesPerMs: 5000,
   /** Room beside the window for flows that have nothing waiting. */
   expressBytesMax: 32_768,
   /** Waiting writes that are refused, or have ended, in one iteration. When an overload begins, thousands are late at once. */

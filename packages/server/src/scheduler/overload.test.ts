@@ -205,7 +205,7 @@ describe("calls that have waited in their socket", () => {
   test("may then wait in a queue for a third of the time that they have left", () => {
     const rule = new Overload("gets");
     for (const arrivedMs of [5000, 5700]) rule.refusesEarly(unread(arrivedMs, 2000), 0);
-    const begins = (waitedMs) => rule.begins(unread(5800, 800), 5800, 5800 + waitedMs, { all: 9, ofFlow: 9, flows: 0 });
+    const begins = (waitedMs) => rule.begins(unread(5800, 800), 5800, 5800 + waitedMs, waitedMs);
     expect([begins(390), begins(410)]).toEqual([true, false]);
   });
 });

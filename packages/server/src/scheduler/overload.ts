@@ -26,14 +26,6 @@ export interface TimedCall {
   refuse(refusal: Refusal, notBeforeMs?: number): void;
 }
 
-/** The calls that stay in a queue when one leaves it. */
-export interface OthersWaiting {
-  readonly all: number;
-  readonly ofFlow: number;
-  /** The other flows that they belong to. */
-  readonly flows: number;
-}
-
 /** To the client it is etcd's usual error. */
 const overloaded: LimitStatus = {
   code: errorSpecs.requestTooManyRequests.code,
@@ -112,18 +104,17 @@ export class Overload {
     return true;
   }
 
-  /** To be called when a call leaves its queue. Returns false if it has ended, or is refused now. */
-  begins(call: TimedCall, queuedMs: number, nowMs: number, others: OthersWaiting): boolean {
-    const elapsedMs = nowMs - startOf(call);
-    const waitedMs = nowMs - queuedMs + call.arrivedMs - startOf(call);
-    // A call that has lost its time elsewhere, as in an election, says nothing about this queue.
-    if (call.ended && waitedMs >= elapsedMs * overload.blamedShare) this.missed(call, nowMs);
-    if (call.ended) return false;
-    // Nothing could be served instead of the last call.
-    if (others.all === 0 || !this.#covers(call, nowMs) || isLight(others)) return true;
-    // A flow's only call has delayed nobody, so only this queue counts for it.
+  /** For a call that leaves its queue, of whose wait `waitedMs` count. Returns false if it has ended, or is refused now. */
+  begins(call: TimedCall, queuedMs: number, nowMs: number, waitedMs: number): boolean {
+    if (call.ended) {
+      // A call that has lost its time elsewhere, as in an election, says nothing about this queue.
+      const blamedMs = nowMs - queuedMs + call.arrivedMs - startOf(call);
+      if (blamedMs >= (nowMs - startOf(call)) * overload.blamedShare) this.missed(call, nowMs);
+      return false;
+    }
+    if (this.#missedMs === 0) return true;
     const { timeoutMs = 0 } = call;
-    if (nowMs - (others.ofFlow > 0 ? call.arrivedMs : queuedMs) <= waitMsMax(call, timeoutMs)) return true;
+    if (!this.#covers(call, nowMs) || waitedMs <= waitMsMax(call, timeoutMs)) return true;
     this.#refuse(call, timeoutMs, nowMs);
     return false;
   }
@@ -155,7 +146,8 @@ export class Overload {
     // A cancellation says nothing about the calls that wait until their deadline.
     if (timeoutMs === undefined || nowMs - startedMs < timeoutMs * overload.sameDeadline) return;
     // The backlog of a stall may clear by itself, and refusals would then only add to its failures. Later calls show whether it does.
-    if (this.pausedShare(call, nowMs) < overload.stalledShare) this.#countMiss(startedMs, timeoutMs, nowMs);
+    const isStall = this.#pauses.longestMs(startedMs, nowMs) >= (nowMs - startedMs) * overload.stalledShare;
+    if (!isStall) this.#countMiss(startedMs, timeoutMs, nowMs);
   }
 
   #countMiss(startedMs: number, timeoutMs: number, nowMs: number): void {
@@ -176,12 +168,6 @@ export class Overload {
       return false;
     }
     return startedMs - first.startedMs >= timeoutMs * overload.waitShare;
-  }
-
-  /** The longest time without a served call that overlaps the call's life, as a share of that life. It may exceed 1. */
-  pausedShare(call: TimedCall, nowMs: number): number {
-    const startedMs = startOf(call);
-    return nowMs <= startedMs ? 1 : this.#pauses.longestMs(startedMs, nowMs) / (nowMs - startedMs);
   }
 
   #covers({ timeoutMs }: TimedCall, nowMs: number): boolean {
@@ -210,11 +196,6 @@ export class Overload {
     this.#untilMs = nowMs + this.#missedMs;
     this.#surplus = 0;
   }
-}
-
-/** A flow with far fewer calls than the others has waited because the queue stood still. Serving it costs them little. */
-function isLight({ all, ofFlow, flows }: OthersWaiting): boolean {
-  return flows > 0 && (ofFlow + 1) * overload.lightFactor <= (all - ofFlow) / flows;
 }
 
 /** A share of the time that the call had left when it was read. */

@@ -9,19 +9,15 @@ import { assert } from "@etcd-ts/api";
 import { TimeBudget } from "@etcd-ts/grpc";
 import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
-import { type EarlierQueue, FairQueue, type Flow, memberFlow } from "./fair-queue.js";
+import { type EarlierQueue, FairQueue, type Flow, memberFlow, type Timed } from "./fair-queue.js";
 import { sliceMs, type WorkLimits, type WorkQueueName, workQueues } from "./limits.js";
-import type { OthersWaiting } from "./overload.js";
 
 /** Work should take about a millisecond at most. If it throws, the member fails. */
 export interface WorkQueue extends EarlierQueue {
-  readonly isFull: boolean;
   /** Whether a new request of the flow must be refused. Work that has begun is never refused. */
   rejects(flow: Flow): boolean;
-  /** For `Overload.begins`. */
-  waitingBeside(flow: Flow): OthersWaiting;
   /** Does the work at once if the budget allows, and else queues it; it keeps `keptBytes` in memory meanwhile. */
-  run(work: () => void, keptBytes?: number, flow?: Flow): void;
+  run(work: () => void, keptBytes?: number, flow?: Flow, timed?: Timed): void;
   /** Queues the work. */
   defer(work: () => void, flow?: Flow): void;
   /** The queue as one flow uses it, for `runSlices`. */
@@ -91,24 +87,20 @@ export class Scheduler {
   #addQueue(name: WorkQueueName, waiting: FairQueue<() => void>): WorkQueue {
     const lane = { ...workQueues[name], waiting, virtualMs: 0 };
     this.#lanes.push(lane);
-    const enqueue = (work: () => void, flow: Flow, keptBytes: number): void => {
+    const enqueue = (work: () => void, flow: Flow, keptBytes: number, timed?: Timed): void => {
       // An idle queue saves up nothing.
       if (waiting.depth === 0) lane.virtualMs = Math.max(lane.virtualMs, this.#virtualMs);
       if (name === "bulk") this.bulkSlices++;
-      waiting.push(flow, work, keptBytes);
+      waiting.push(flow, work, keptBytes, timed);
       this.#wake();
     };
     return {
-      get isFull() {
-        return waiting.isFull;
-      },
       depth: (flow) => (flow === undefined ? waiting.depth : waiting.depthOf(flow)),
-      waitingBeside: (flow) => waiting.waitingBeside(flow),
       rejects: (flow) => waiting.rejects(flow),
-      run: (work, keptBytes = 0, flow = memberFlow) => {
+      run: (work, keptBytes = 0, flow = memberFlow, timed) => {
         // What other work begins is a part of that.
         if (this.#isWorking) return work();
-        if (this.#usedMs >= sliceMs) return enqueue(work, flow, keptBytes);
+        if (this.#usedMs >= sliceMs) return enqueue(work, flow, keptBytes, timed);
         this.#timed(lane, work);
         if (this.#usedMs >= sliceMs) this.#wake();
       },
@@ -146,9 +138,11 @@ export class Scheduler {
 
   /** Returns what the work has cost. */
   #serveOne(lane: Lane): number {
+    // Refusing a call takes time too.
+    const beganMs = this.#clock.now();
     const queued = lane.waiting.shift();
     assert(queued !== undefined, "only a queue with work is served");
-    const costMs = this.#timed(lane, queued.item);
+    const costMs = this.#timed(lane, queued.mayBegin ? queued.item : undefined, beganMs);
     lane.waiting.charge(queued.flow, costMs);
     return costMs;
   }
@@ -161,13 +155,12 @@ export class Scheduler {
     return next;
   }
 
-  #timed(lane: Lane, work: () => void): number {
-    const beganMs = this.#clock.now();
+  #timed(lane: Lane, work: (() => void) | undefined, beganMs: number = this.#clock.now()): number {
     this.#isWorking = true;
     this.#reservedMs = 0;
     this.#laterMs = 0;
     try {
-      work();
+      work?.();
     } finally {
       this.#isWorking = false;
     }

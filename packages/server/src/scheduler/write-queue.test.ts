@@ -49,10 +49,18 @@ class Log {
     const untilMs = this.nowMs + ms;
     for (let entry = this.entries[0]; entry !== undefined && entry.atMs <= untilMs; entry = this.entries[0]) {
       this.entries.shift();
-      this.nowMs = entry.atMs;
+      this.#pass(entry.atMs);
       this.bytesOf[entry.ticket.flow] = (this.bytesOf[entry.ticket.flow] ?? 0) + entry.ticket.bytes;
       this.queue.finished(entry.ticket, this.nowMs, 0);
       entry.done();
+    }
+    this.#pass(untilMs);
+  }
+
+  #pass(untilMs: number): void {
+    for (let tickMs = 100 * Math.floor(this.nowMs / 100) + 100; tickMs <= untilMs; tickMs += 100) {
+      this.nowMs = tickMs;
+      this.queue.tick(tickMs, 7000);
     }
     this.nowMs = untilMs;
   }
@@ -70,7 +78,7 @@ class Log {
 }
 
 test.each([
-  [256, 100_000, 2, 36],
+  [256, 100_000, 2, 40],
   [2000, 5000, 2, 12],
   [8, 1_400_000, 2, 48],
   [256, 100_000, 30, 150],
@@ -226,7 +234,8 @@ test.each([
   const log = new Log(roundTripMs);
   for (let flow = 0; flow < 100; flow++) log.callers(`flow ${flow}`, callers, bytes);
   log.advance(1000);
-  expect([log.queue.isLoaded, log.queue.hasBacklog]).toEqual([true, hasBacklog]);
+  expect(log.queue.inFlightBytes).toBeGreaterThan(1_000_000);
+  expect(log.queue.hasBacklog).toBe(hasBacklog);
 });
 
 test("a burst of large writes is a backlog before any of them is applied", () => {

@@ -6,16 +6,13 @@
  * Sizes are costs in bytes: the request, and an allowance for the time that applying it takes.
  */
 
-import type { TimeBudget } from "@etcd-ts/grpc";
 import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import { deadlineExceeded, type Refusal } from "../refusal.js";
-import { ApplyLimit } from "./apply-limit.js";
 import { type EarlierQueue, FairQueue, type Flow } from "./fair-queue.js";
 import { overload, writes } from "./limits.js";
 import { Overload, type TimedCall } from "./overload.js";
-import { schedulerOf } from "./scheduler.js";
-import { WriteWindow } from "./write-window.js";
+import { WriteLimit } from "./write-limit.js";
 
 /** A write's place in the window, to be given to `finished`. */
 export interface WriteTicket {
@@ -47,25 +44,15 @@ type QueueClock = Pick<Clock, "defer" | "idleMs" | "now">;
 /** Writes count as a backlog when one has taken this long, or when they are so many or so large that one soon may. */
 const backlog = { latencyMs: 100, bytes: 4 << 20 } as const;
 
-/** For a queue without a member. */
-const usualHeartbeatMs = 100;
-
 export class WriteQueue {
   readonly overload: Overload;
   readonly #clock: QueueClock;
-  readonly #budget: TimeBudget | undefined;
   readonly #waiting: FairQueue<WaitingWrite>;
   /** Holds back all writes, whatever room the window has. */
   #mustWait: () => boolean;
-  readonly #window: WriteWindow;
-  readonly #applyLimit: ApplyLimit;
-  /** The times of the last tick. */
-  #ticked = { nowMs: 0, idleMs: 0 };
+  readonly #limit: WriteLimit;
   #inFlightBytes = 0;
   #expressBytes = 0;
-  /** The flow that wrote last, and when. */
-  #lastFlow: Flow | undefined;
-  #lastWriteMs = Number.NEGATIVE_INFINITY;
   #appliedAtMs = Number.NEGATIVE_INFINITY;
   /** Of the write that was applied last, from its arrival. */
   #latencyMs = 0;
@@ -73,10 +60,7 @@ export class WriteQueue {
 
   constructor(clock: QueueClock, mustWait: () => boolean = () => false, metrics?: QueueMetrics, bytesMax?: number) {
     this.overload = new Overload("writes", metrics);
-    this.#budget = schedulerOf(clock)?.budget;
-    const heartbeatMs = this.#budget?.capMs ?? usualHeartbeatMs;
-    this.#window = new WriteWindow(heartbeatMs);
-    this.#applyLimit = new ApplyLimit(heartbeatMs / 2);
+    this.#limit = new WriteLimit(clock);
     this.#clock = clock;
     this.#mustWait = mustWait;
     this.#waiting = new FairQueue("writes", clock, metrics, bytesMax);
@@ -87,14 +71,9 @@ export class WriteQueue {
     return this.#inFlightBytes + this.#expressBytes;
   }
 
-  /** Whether the window may be limiting. */
-  get isLoaded(): boolean {
-    return this.#inFlightBytes >= writes.windowBytesMin || this.#waiting.depth > 0;
-  }
-
   /** Whether a write that arrives now may wait for long. A full window alone is normal at a high rate. */
   get hasBacklog(): boolean {
-    if (!this.isLoaded) return false;
+    if (this.#inFlightBytes < writes.windowBytesMin && this.#waiting.depth === 0) return false;
     const waitingBytes = this.#waiting.bytes + this.#waiting.depth * writes.entryBytes;
     return this.#latencyMs >= backlog.latencyMs || this.#inFlightBytes + waitingBytes >= backlog.bytes;
   }
@@ -110,24 +89,18 @@ export class WriteQueue {
 
   /** A ticket if the write may be proposed at once; otherwise it has to `wait`. */
   admit(flow: Flow, bytes: number, arrivedMs: number): WriteTicket | undefined {
-    this.#saw(flow, arrivedMs);
     if (this.#mustWait()) return undefined;
-    if (this.#waiting.depth === 0 && this.#hasRoom(arrivedMs)) {
-      this.#inFlightBytes += bytes;
-      this.#window.shares.add(flow, bytes, arrivedMs);
-      return immediateTicket(flow, bytes, this.#inFlightBytes, arrivedMs);
-    }
+    const isExpress = this.#waiting.depth > 0 || this.#inFlightBytes >= this.#limit.bytes;
     // A small write of a flow without a backlog would otherwise wait for one round trip more.
-    if (this.#expressBytes + bytes > writes.expressBytesMax || this.#waiting.depthOf(flow) > 0) return undefined;
-    this.#expressBytes += bytes;
-    this.#window.shares.add(flow, bytes, arrivedMs);
-    return immediateTicket(flow, bytes, 0, arrivedMs);
+    if (isExpress && (this.#expressBytes + bytes > writes.expressBytesMax || this.#waiting.depthOf(flow) > 0))
+      return undefined;
+    return this.#ticket(flow, bytes, isExpress, arrivedMs, arrivedMs, arrivedMs);
   }
 
   /** False when the queue is full. `keptBytes`: what the write keeps in memory. */
   wait(flow: Flow, write: WaitingWrite, keptBytes: number): boolean {
     if (this.#waiting.rejects(flow)) return false;
-    this.#waiting.push(flow, write, keptBytes, write.arrivedMs);
+    this.#waiting.push(flow, write, keptBytes, write.call && { call: write.call, rule: this.overload });
     return true;
   }
 
@@ -139,8 +112,9 @@ export class WriteQueue {
       this.#appliedAtMs = appliedAtMs;
       this.#latencyMs = appliedAtMs - ticket.arrivedMs;
       this.overload.served(appliedAtMs);
-      this.#applyLimit.applied(ticket.bytes, applyMs);
-      if (!ticket.isExpress) this.#window.applied(ticket, appliedAtMs, this.#inFlightBytes);
+      // The first write of a burst finds nothing ahead of it, but shares its batch with all the others.
+      const inFlightBytes = Math.max(ticket.inFlightBytes, this.#inFlightBytes);
+      this.#limit.applied(ticket.bytes, inFlightBytes, ticket.proposedMs, appliedAtMs, applyMs);
     }
     if (this.#waiting.depth === 0) return;
     this.#waiting.charge(ticket.flow, applyMs);
@@ -150,20 +124,14 @@ export class WriteQueue {
   /** Finds out whether a write was applied after its caller had gone. Call this before the response. */
   applied({ proposedMs }: WriteTicket, call: TimedCall, appliedAtMs: number): void {
     if (!call.ended) return;
-    // Without a backlog it is the disks or the links that are slow, and fewer writes would be no faster.
-    if (this.#inFlightBytes < writes.expressBytesMax && this.#waiting.depth === 0) return;
     const hasQueued = proposedMs - call.arrivedMs >= (appliedAtMs - call.arrivedMs) * overload.blamedShare;
-    // Slow syncs show as pauses too, but as shorter ones than a stall.
-    if (hasQueued || this.overload.pausedShare(call, appliedAtMs) < overload.blamedShare) {
-      this.overload.missed(call, appliedAtMs);
-    }
+    // Without a backlog it is the disks or the links that are slow, and fewer writes would be no faster.
+    if (hasQueued || this.#inFlightBytes >= writes.evenWindowBytesMin / 2) this.overload.missed(call, appliedAtMs);
   }
 
   /** An entry of another member was applied: its clients are flows too. `member` tells those members apart. */
   sawOtherMember(nowMs: number, member = 0, entryBytes = 0): void {
-    if (this.isLoaded) this.#window.shared(nowMs);
-    else if (nowMs - this.#lastWriteMs >= writes.sharedForMs) return;
-    this.#window.shares.add(member, entryBytes + writes.entryBytes, nowMs);
+    this.#limit.wrote(member, entryBytes + writes.entryBytes, nowMs);
   }
 
   /** To be called at every tick. `leaderlessAtMs`: when this member was last seen without a working leader. */
@@ -173,13 +141,7 @@ export class WriteQueue {
       ({ item }) => this.#timeoutFrom(item) <= dueMs && (leaderlessAtMs <= dueMs || item.awaitsElection !== true),
     );
     for (const { item } of expired) item.refuse(deadlineExceeded);
-    const idleMs = this.#clock.idleMs?.() ?? 0;
-    const isIdle = idleMs - this.#ticked.idleMs > (nowMs - this.#ticked.nowMs) / 2;
-    this.#ticked = { nowMs, idleMs };
-    this.#window.tick(this.overload.missedMsAt(nowMs));
-    // Asking costs a system call, which a member without writes need not make.
-    const runningShare = nowMs - this.#lastWriteMs < writes.sharedForMs ? (this.#budget?.runningShare() ?? 1) : 1;
-    this.#applyLimit.tick({ isIdleWithBacklog: isIdle && this.#waiting.depth > 0, runningShare });
+    this.#limit.tick(nowMs, this.overload.missedMsAt(nowMs));
     this.drain();
   }
 
@@ -188,20 +150,22 @@ export class WriteQueue {
     for (const { item } of this.#waiting.shiftWhile(() => true)) item.refuse("stopped");
   }
 
-  /** The window is shared from the other flow's last write on, so a flow that follows long after it is alone at once. */
-  #saw(flow: Flow, nowMs: number): void {
-    if (flow !== this.#lastFlow) this.#window.shared(this.#lastWriteMs);
-    this.#lastFlow = flow;
-    this.#lastWriteMs = nowMs;
+  #ticket(
+    flow: Flow,
+    bytes: number,
+    isExpress: boolean,
+    arrivedMs: number,
+    proposedMs: number,
+    timeoutFromMs: number,
+  ): WriteTicket {
+    if (isExpress) this.#expressBytes += bytes;
+    else this.#inFlightBytes += bytes;
+    this.#limit.wrote(flow, bytes, proposedMs);
+    return { flow, bytes, isExpress, inFlightBytes: this.#inFlightBytes, arrivedMs, proposedMs, timeoutFromMs };
   }
 
   #timeoutFrom({ arrivedMs }: WaitingWrite): number {
     return Math.max(arrivedMs, this.#appliedAtMs);
-  }
-
-  /** The last write may overshoot the window, so one of any size passes. */
-  #hasRoom(nowMs: number): boolean {
-    return this.#inFlightBytes < Math.min(this.#window.bytesAt(nowMs), this.#applyLimit.bytes);
   }
 
   /** Proposes the waiting writes that have room. */
@@ -211,24 +175,14 @@ export class WriteQueue {
     this.#isDraining = true;
     const proposedMs = this.#clock.now();
     let dropped = 0;
-    while (this.#hasRoom(proposedMs) && !this.#mustWait()) {
-      const next = this.#waiting.shift(undefined, proposedMs);
+    while (this.#inFlightBytes < this.#limit.bytes && !this.#mustWait()) {
+      const next = this.#waiting.shift();
       if (next === undefined) break;
-      const { flow, item } = next;
-      const { call } = item;
-      const mayBeLate = call !== undefined && (call.ended || this.overload.missedMsAt(proposedMs) > 0);
-      if (mayBeLate && !this.overload.begins(call, next.sinceMs, proposedMs, this.#waiting.waitingBeside(flow))) {
-        if (++dropped < writes.droppedPerIteration) continue;
-        return this.#clock.defer(this.#drainAgain);
-      }
-      const { bytes, arrivedMs } = item;
-      this.#saw(flow, proposedMs);
-      this.#window.shares.add(flow, bytes, proposedMs);
-      this.#waiting.charge(flow, bytes / writes.bytesPerMs);
-      this.#inFlightBytes += bytes;
-      const timeoutFromMs = this.#timeoutFrom(item);
-      const inFlightBytes = this.#inFlightBytes;
-      item.propose({ flow, bytes, isExpress: false, inFlightBytes, arrivedMs, proposedMs, timeoutFromMs });
+      const { flow, item, mayBegin } = next;
+      if (mayBegin) {
+        this.#waiting.charge(flow, item.bytes / writes.bytesPerMs);
+        item.propose(this.#ticket(flow, item.bytes, false, item.arrivedMs, proposedMs, this.#timeoutFrom(item)));
+      } else if (++dropped === writes.droppedPerIteration) return this.#clock.defer(this.#drainAgain);
     }
     this.#isDraining = false;
   }
@@ -237,10 +191,4 @@ export class WriteQueue {
     this.#isDraining = false;
     this.drain();
   };
-}
-
-/** For a write that has not waited. `inFlightBytes` is 0 for one that passes beside the window. */
-function immediateTicket(flow: Flow, bytes: number, inFlightBytes: number, arrivedMs: number): WriteTicket {
-  const isExpress = inFlightBytes === 0;
-  return { flow, bytes, isExpress, inFlightBytes, arrivedMs, proposedMs: arrivedMs, timeoutFromMs: arrivedMs };
 }
