@@ -1,15 +1,16 @@
 /**
- * Owns the time of an event-loop iteration. Reading, apply, the scheduler's queues and sending take shares of it.
- * docs/internals/scheduling.md has the rules and their reasons.
+ * The scheduler of an event loop. Each kind of work is a lane that is charged for its time, and gets a share of each iteration.
+ * Work whose lane has used its share waits for a later one. docs/internals/scheduling.md has the rules and their reasons.
  */
 
-import { assert } from "./assert.js";
+export type Share = "accepts" | "handshakes" | "reading" | "backlog" | "apply" | "queues" | "sending";
 
-export type Share = "reading" | "apply" | "queues" | "sending";
-
-/** Each share gets `msMin` of an otherwise idle iteration, and never more than `percent` of the cap. */
+/** Each lane gets `msMin` of an otherwise idle iteration, and never more than `percent` of the cap. */
 export const shares: Readonly<Record<Share, { readonly msMin: number; readonly percent: number }>> = {
-  reading: { msMin: 20, percent: 20 },
+  accepts: { msMin: 20, percent: 20 },
+  handshakes: { msMin: 4, percent: 20 },
+  reading: { msMin: 10, percent: 10 },
+  backlog: { msMin: 20, percent: 20 },
   apply: { msMin: 10, percent: 30 },
   queues: { msMin: 2, percent: 40 },
   sending: { msMin: 4, percent: 10 },
@@ -21,69 +22,91 @@ const capMsMin = 20;
 const shortCapMsMin = 5;
 /** An election timeout lasts at least this many times the cap, unless the cap is at its minimum. */
 const iterationsPerElectionMin = 10;
-
-assert(names.reduce((sum, name) => sum + shares[name].percent, 0) === 100, "the shares add up to the cap");
-assert(shortCapMsMin * shares.queues.percent >= 100 * shares.queues.msMin, "one slice fits into the queues' share");
+/** Less work than this does not have its iteration measured, since a callback for each request would slow a calm loop. */
+const unmeasuredMsMax = 1;
+const acceptMs = 0.15;
 
 export interface BudgetClock {
   now(): number;
-  /** Runs `callback` at the end of the iteration. */
+  /** Runs `callback` at the end of this iteration, or of the next one if called from there. */
   defer(callback: () => void): void;
-}
-
-export interface BudgetSettings {
-  readonly heartbeatMs: number;
-  readonly electionTimeoutMs: number;
 }
 
 export class TimeBudget {
   /** The share of its busy time in which the thread has lately had a core. The platform sets it, if it can tell. */
   runningShare = (): number => 1;
-  /** While this is set, only Raft and sending get their turn, so that iterations are short. See sockets/accept-priority.ts. */
-  isAccepting = false;
   readonly #clock: BudgetClock;
-  /** Since the end of the last measured iteration. A calm loop is not measured, since that takes a callback. */
-  readonly #usedMs: Record<Share, number> = { reading: 0, apply: 0, queues: 0, sending: 0 };
+  readonly #lanes = Object.fromEntries(names.map((name) => [name, { usedMs: 0, turns: [] as unknown }])) as Readonly<
+    Record<Share, { usedMs: number; readonly turns: (() => void)[] }>
+  >;
   /** The cap of a thread that has a core whenever it wants one. */
   #fullCapMs = 100;
   #capMs = 100;
   #measuredFromMs: number | undefined;
-  /** The length of the last iteration, without what the shares took beyond their minimums. */
+  /** The length of the last iteration, without what the lanes took beyond their minimums. */
   #loadMs = 0;
+  #hasAccepted = false;
+  /** It is set while the shares are not renewed, because connections keep arriving. */
+  #acceptingSinceMs: number | undefined;
 
   constructor(clock: BudgetClock) {
     this.#clock = clock;
   }
 
-  configure({ heartbeatMs, electionTimeoutMs }: BudgetSettings): void {
+  configure({
+    heartbeatMs,
+    electionTimeoutMs,
+  }: {
+    readonly heartbeatMs: number;
+    readonly electionTimeoutMs: number;
+  }): void {
     this.#fullCapMs = Math.max(capMsMin, Math.min(heartbeatMs, electionTimeoutMs / iterationsPerElectionMin));
     this.#capMs = this.#fullCapMs;
   }
 
-  /** What all shares together may take of an iteration. */
+  /** Whether a connection was accepted in the last iteration. */
+  get isAccepting(): boolean {
+    return this.#acceptingSinceMs !== undefined;
+  }
+
   get capMs(): number {
     return this.#capMs;
   }
 
-  /** The share's part of the cap. A lack of CPU time does not lower that of apply, because all writes and most reads wait for it. */
+  /** The lane's part of the cap. A lack of CPU time does not lower that of apply, because all writes and most reads wait for it. */
   maxMs(share: Share): number {
     return ((share === "apply" ? this.#fullCapMs : this.#capMs) * shares[share].percent) / 100;
   }
 
-  /** What the share has left of this iteration. */
-  leftMs(share: Share): number {
-    const wantedMs = Math.max(shares[share].msMin, this.#loadMs / 2);
-    return Math.min(wantedMs, this.maxMs(share)) - this.#usedMs[share];
+  /** How long a slice of apply or of the queues may take. It gets the minimum again, because several members may share the loop. */
+  turnMs(share: Share): number {
+    return Math.max(this.isAccepting ? 0 : this.#minMs(share), this.#leftMs(share));
   }
 
-  /** The same for work that begins now. It gets the minimum in any case, because several members may share the loop. */
-  turnMs(share: Share): number {
-    return this.isAccepting ? 0 : Math.max(this.#minMs(share), this.leftMs(share));
+  /** Whether work may run at once. Otherwise it has to `wait`. */
+  admits(share: Share): boolean {
+    return this.#lanes[share].turns.length === 0 && this.#leftMs(share) > 0;
+  }
+
+  /** `turn` is called at the end of an iteration in which the lane has time left, after those that wait already. */
+  wait(share: Share, turn: () => void): void {
+    this.#lanes[share].turns.push(turn);
+    this.measure();
   }
 
   charge(share: Share, ms: number): void {
-    this.#usedMs[share] += ms;
-    if (this.#usedMs[share] >= this.#minMs(share)) this.measure();
+    this.#lanes[share].usedMs += ms;
+    if (this.#lanes[share].usedMs >= Math.min(unmeasuredMsMax, this.maxMs(share))) this.measure();
+  }
+
+  /**
+   * Since libuv 1.45, a port accepts one connection in each iteration, so a burst of them needs many short iterations. The shares
+   * are therefore not renewed until the accepts have had theirs. Source: libuv src/unix/stream.c uv__server_io.
+   */
+  accepted(): void {
+    this.#hasAccepted = true;
+    this.#lanes.accepts.usedMs += acceptMs;
+    this.measure();
   }
 
   /** Measures the rest of this iteration. Work that is deferred after this call finds its share renewed. */
@@ -97,20 +120,45 @@ export class TimeBudget {
     return Math.min(shares[share].msMin, this.maxMs(share));
   }
 
+  #leftMs(share: Share): number {
+    return Math.min(Math.max(shares[share].msMin, this.#loadMs / 2), this.maxMs(share)) - this.#lanes[share].usedMs;
+  }
+
   readonly #endIteration = (): void => {
+    try {
+      for (const share of names) this.#giveTurns(share);
+    } finally {
+      const nowMs = this.#clock.now();
+      this.#acceptingSinceMs ??= nowMs;
+      // Work outside the lanes, such as Raft's, may keep the iterations long.
+      const hasTime = this.#leftMs("accepts") > 0 && nowMs - this.#acceptingSinceMs < this.#fullCapMs;
+      if (this.#hasAccepted && hasTime) this.#clock.defer(this.#endIteration);
+      else this.#renew(nowMs);
+      this.#hasAccepted = false;
+    }
+  };
+
+  #giveTurns(share: Share): void {
+    const { turns } = this.#lanes[share];
+    while (turns.length > 0 && this.#leftMs(share) > 0) turns.shift()?.();
+  }
+
+  #renew(nowMs: number): void {
     // The event loop does not idle while a callback is deferred, so all of this time was work.
-    let loadMs = this.#clock.now() - (this.#measuredFromMs ?? 0);
+    this.#loadMs = nowMs - (this.#measuredFromMs ?? 0);
     let isBusy = false;
     for (const share of names) {
-      const extraMs = this.#usedMs[share] - this.#minMs(share);
-      isBusy ||= extraMs >= 0;
-      loadMs -= Math.max(0, extraMs);
-      this.#usedMs[share] = 0;
+      const lane = this.#lanes[share];
+      const extraMs = lane.usedMs - this.#minMs(share);
+      isBusy ||= extraMs >= 0 || lane.turns.length > 0;
+      this.#loadMs -= Math.max(0, extraMs);
+      lane.usedMs = 0;
     }
-    this.#loadMs = loadMs;
     // Under a CPU limit, a share would otherwise last until the thread is throttled, and each would cost a whole period.
     this.#capMs = Math.max(shortCapMsMin, this.#fullCapMs * this.runningShare());
-    this.#measuredFromMs = undefined;
+    this.#measuredFromMs = this.#acceptingSinceMs = undefined;
     if (isBusy) this.measure();
-  };
+    // Sockets are written after this callback, so their turns belong to the new share.
+    this.#giveTurns("sending");
+  }
 }

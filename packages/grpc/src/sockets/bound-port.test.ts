@@ -1,7 +1,8 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, type Socket } from "node:net";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { BoundPort, type BoundPortOptions } from "./bound-port.js";
+import { loopBudget } from "./loop-budget.js";
 
 const ports: BoundPort[] = [];
 
@@ -28,4 +29,13 @@ test("a port that closes early lets nobody wait", async () => {
   await once(client().resume(), "close");
   port.serve((socket) => socket.end("served"));
   expect(String((await once(client(), "data"))[0])).toBe("served");
+});
+
+test("each accepted connection is reported to the event loop's scheduler", async () => {
+  const accepted = vi.spyOn(loopBudget, "accepted");
+  onTestFinished(() => accepted.mockRestore());
+  const { port, client } = await bound();
+  port.serve((socket) => socket.destroy());
+  await Promise.all([client(), client()].map((socket) => once(socket.resume(), "close")));
+  expect(accepted).toHaveBeenCalledTimes(2);
 });

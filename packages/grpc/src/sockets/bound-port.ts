@@ -3,8 +3,8 @@
  * would for a Go server that has not begun to accept.
  */
 import { type AddressInfo, createServer, type ListenOptions, type Server, type Socket } from "node:net";
-import { acceptPriority } from "./accept-priority.js";
 import { bindHost, listen } from "./listen.js";
+import { loopBudget } from "./loop-budget.js";
 
 /** `{ host, port }`, `{ path }` of a unix socket, or `{ fd }` of a socket that is bound already. */
 export type PortPlace = Pick<ListenOptions, "host" | "port" | "path"> & { readonly fd?: number };
@@ -30,7 +30,7 @@ export class BoundPort {
 
   private constructor({ closesEarly = false }: BoundPortOptions) {
     this.#server = createServer((socket) => {
-      acceptPriority.accepted();
+      loopBudget.accepted();
       if (this.#serve !== undefined) this.#serve(socket);
       else if (closesEarly) socket.destroy();
       else this.#wait(socket);

@@ -3,8 +3,8 @@
  * so that responses that became ready together are written together.
  */
 
-import type { BudgetClock, TimeBudget } from "../core/time-budget.js";
-import { loopBudget, loopClock } from "./loop-budget.js";
+import type { TimeBudget } from "../core/time-budget.js";
+import { loopBudget } from "./loop-budget.js";
 import { nextTick, queueMicrotask } from "./real-timers.js";
 
 /**
@@ -22,13 +22,9 @@ export class FlushBatch {
   #waiting: Flushable[] = [];
   #scheduled = false;
   #isGathering = false;
-  /** The sockets that are refilled in the next event-loop iteration. */
-  #later: Flushable[] = [];
-  readonly #clock: BudgetClock;
   readonly #budget: TimeBudget;
 
-  constructor(clock: BudgetClock = loopClock, budget: TimeBudget = loopBudget) {
-    this.#clock = clock;
+  constructor(budget: TimeBudget = loopBudget) {
     this.#budget = budget;
   }
 
@@ -60,20 +56,14 @@ export class FlushBatch {
     );
   }
 
-  /**
-   * Like `add`, for a drained socket with a large backlog. The flush may be put off to a later event-loop iteration.
-   */
+  /** Like `add`, for a drained socket with a large backlog. The flush may be put off to a later event-loop iteration. */
   refill(socket: Flushable): void {
-    if (this.#budget.leftMs("sending") > 0) {
+    const fill = (): void => {
       this.#budget.charge("sending", refillMs);
       this.add(socket);
-    } else if (this.#later.push(socket) === 1) this.#clock.defer(() => this.#nextIteration());
-  }
-
-  #nextIteration(): void {
-    const later = this.#later;
-    this.#later = [];
-    for (const socket of later) this.refill(socket);
+    };
+    if (this.#budget.admits("sending")) fill();
+    else this.#budget.wait("sending", fill);
   }
 
   /** Flushes at once, for a caller that is about to block the event loop. */

@@ -1,21 +1,20 @@
 import { expect, test } from "vitest";
+import { TimeBudget } from "../core/time-budget.js";
 import { HandshakeQueue } from "./handshake-queue.js";
 
+/** The lane has used its share of the first iteration. */
 function setUp(waitingMax = 100) {
   const deferred = [];
   const loop = { nowMs: 0, begun: [] };
-  const ports = { now: () => loop.nowMs, defer: (callback) => deferred.push(callback), waitingMax: () => waitingMax };
-  const queue = new HandshakeQueue(ports);
+  const clock = { now: () => loop.nowMs, defer: (callback) => deferred.push(callback) };
+  const budget = new TimeBudget(clock);
+  budget.charge("handshakes", 1000);
+  const queue = new HandshakeQueue(clock, budget);
   const iterate = (count) => {
     for (let i = 0; i < count; i++) deferred.shift()?.();
   };
-  const connect = (name, address = "a") => {
-    queue.accepted();
-    const close = queue.add(address, () => loop.begun.push(name));
-    iterate(1);
-    return close;
-  };
-  return Object.assign(loop, { queue, iterate, connect });
+  const connect = (name, address = "a") => queue.add(address, waitingMax, () => loop.begun.push(name));
+  return Object.assign(loop, { budget, iterate, connect });
 }
 
 test.each([
@@ -23,15 +22,27 @@ test.each([
   [1000, [4, 3, 2]],
 ])("after a client has left in %d ms, the handshakes begin in the order %j", (waitedMs, order) => {
   const loop = setUp();
-  const [close] = [1, 2, 3, 4].map((name) => loop.connect(name));
+  const closes = [1, 2, 3, 4].map((name) => loop.connect(name));
   loop.nowMs = waitedMs;
-  close();
+  closes[0]();
   loop.iterate(9);
   expect(loop.begun.splice(0)).toEqual(order);
-  expect(loop.queue.isEmpty).toBe(true);
+  for (const close of closes) close();
+  loop.budget.charge("handshakes", 1000);
   for (const name of [5, 6]) loop.connect(name);
   loop.iterate(9);
   expect(loop.begun).toEqual([5, 6]);
+});
+
+test("handshakes begin at once while their lane has time, and then two in an iteration", () => {
+  const loop = setUp();
+  loop.iterate(2);
+  for (let name = 0; name < 7; name++) loop.connect(name);
+  const counts = Array.from({ length: 5 }, () => {
+    loop.iterate(1);
+    return loop.begun.length;
+  });
+  expect(counts).toEqual([2, 4, 6, 7, 7]);
 });
 
 test("addresses take turns", () => {
@@ -42,27 +53,8 @@ test("addresses take turns", () => {
   expect(loop.begun).toEqual([1, "probe", 2, 3]);
 });
 
-test("endless connections neither stop the handshakes nor exceed the limit", () => {
-  const loop = setUp(40);
-  for (let name = 0; name < 32; name++) loop.connect(name);
-  expect(loop.begun).toEqual([0, 1]);
-  for (let name = 32; name < 500; name++) loop.connect(name);
-  expect(500 - loop.begun.length).toBeLessThanOrEqual(40);
-});
-
-test("a probe passes a crowd while that keeps arriving, but a second crowd does not", () => {
-  const loop = setUp();
-  for (let name = 0; name < 8; name++) loop.connect(name);
-  for (const name of ["probe", "second", "third"]) loop.connect(name, "b");
-  loop.connect(8);
-  loop.connect(9);
-  expect(loop.begun).toEqual(["probe"]);
-  loop.iterate(20);
-  expect([loop.begun.length, new Set(loop.begun).size, loop.queue.isEmpty]).toEqual([13, 13, true]);
-});
-
-test("nobody passes if each address has one connection", () => {
-  const loop = setUp();
-  for (let name = 0; name < 12; name++) loop.connect(name, String(name));
-  expect(loop.begun).toEqual([]);
+test.each([0, 40])("no more than %i connections wait", (waitingMax) => {
+  const loop = setUp(waitingMax);
+  for (let name = 0; name < 500; name++) loop.connect(name);
+  expect(500 - loop.begun.length).toBe(waitingMax);
 });

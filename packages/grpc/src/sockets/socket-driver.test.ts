@@ -1,48 +1,71 @@
-import { PassThrough } from "node:stream";
+import { Duplex } from "node:stream";
 import { setImmediate } from "node:timers/promises";
-import { expect, onTestFinished, test, vi } from "vitest";
-import { loopBudget } from "./loop-budget.js";
+import { expect, test, vi } from "vitest";
+import { TimeBudget } from "../core/time-budget.js";
 import { SocketDriver } from "./socket-driver.js";
 
-/** Each connection is sent 32 chunks as fast as it takes them. Returns how many chunks were read in each iteration that read. */
-async function readAll({ connections = 1, chunkBytes = 65_536, frames, chunkMs }) {
-  let chunks = 0;
-  // The budget is that of the process, so it must forget earlier work and see no further load.
-  vi.spyOn(performance, "now").mockImplementation(() => chunks * chunkMs);
-  vi.spyOn(loopBudget, "runningShare").mockReturnValue(1);
-  onTestFinished(() => void vi.restoreAllMocks());
-  loopBudget.configure({ heartbeatMs: 100, electionTimeoutMs: 1000 });
-  await setImmediate();
-  for (let made = 0; made < connections; made++) {
-    const socket = Object.assign(new PassThrough({ highWaterMark: 16_384 }), { setNoDelay() {} });
-    const receive = ({ length }) => {
-      chunks += length / chunkBytes;
-      connection.frameCount += frames;
+/** A frame takes 0.05 ms. */
+function setUp() {
+  let nowMs = 0;
+  const deferred = [];
+  const clock = { now: () => nowMs, defer: (callback) => deferred.push(callback) };
+  const budget = new TimeBudget(clock);
+  const open = async (frameBytes) => {
+    const socket = Object.assign(new Duplex({ read() {} }), { setNoDelay() {} });
+    const received = [];
+    const receive = (bytes) => {
+      received.push(Buffer.from(bytes));
+      connection.frameCount += bytes.length / frameBytes;
+      nowMs += bytes.length / frameBytes / 20;
     };
-    const connection = { receive, fellBehind() {}, frameCount: 0, flush: () => [], readDelayMs: 0, congested: false };
-    new SocketDriver(socket, connection, { now: () => performance.now() }).start(undefined);
-    for (let i = 0; i < 32; i++) socket.write(Buffer.alloc(chunkBytes));
-  }
-  await new Promise((resolve) => process.nextTick(resolve));
-  const counts = [];
-  for (let before = 0; before < 32 * connections && counts.length < 1000; await setImmediate()) {
-    counts.push(chunks - before);
-    before = chunks;
-  }
-  expect(chunks).toBe(32 * connections);
-  return counts.filter((count) => count > 0);
+    const lost = vi.fn(() => Buffer.concat(received).length);
+    const connection = { receive, lost, fellBehind: vi.fn(), frameCount: 0, flush: () => [], readDelayMs: 0 };
+    new SocketDriver(socket, connection, clock, undefined, { budget }).start(undefined);
+    await setImmediate();
+    return { socket, connection, received, sizes: () => received.map(({ length }) => length) };
+  };
+  /** Returns how long the iteration took. */
+  const iterate = async (poll = () => {}) => {
+    const beganMs = nowMs;
+    poll();
+    for (const callback of deferred.splice(0)) callback();
+    await setImmediate();
+    return nowMs - beganMs;
+  };
+  return { open, iterate };
 }
 
-test.each([
-  ["one large chunk of many frames that takes long", { frames: 400, chunkMs: 3 }, 1],
-  ["all large chunks that are quick", { frames: 400, chunkMs: 0 }, 32],
-  ["large chunks of few frames for 20 ms", { frames: 20, chunkMs: 1 }, 20],
-  ["one chunk that takes longer", { frames: 20, chunkMs: 50 }, 1],
-  ["five connections for 20 ms in all", { connections: 5, frames: 20, chunkMs: 5 }, 4],
-  ["all small chunks that are quick", { chunkBytes: 100, frames: 400, chunkMs: 0.1 }, 32],
-])("an iteration reads %s", async (_, input, expected) => {
-  const counts = await readAll(input);
-  expect(counts[0]).toBe(expected);
-  // A turn, which takes all that a socket holds, may precede the reading of an iteration.
-  expect(Math.max(...counts)).toBeLessThanOrEqual(2 * (expected + 1));
+test("a connection that had to wait gets its chunks as one, and is then read at once again", async () => {
+  const { open, iterate } = setUp();
+  const { socket, sizes } = await open(10);
+  for (const size of [2000, 10, 20, 30]) socket.push(Buffer.alloc(size));
+  await iterate();
+  expect(sizes()).toEqual([2000]);
+  await iterate();
+  socket.push(Buffer.alloc(5));
+  expect(sizes()).toEqual([2000, 60, 5]);
+});
+
+test("a backlog of small frames is read in parts, with an iteration after each share, and nothing is lost", async () => {
+  const { open, iterate } = setUp();
+  const { socket, connection, received } = await open(400);
+  const sent = Array.from({ length: 200 }, (_, at) => Buffer.alloc(16_000, at));
+  const iterationsMs = [await iterate(() => [...sent, null].map((chunk) => socket.push(chunk)))];
+  while (connection.lost.mock.calls.length === 0 && iterationsMs.length < 1000) iterationsMs.push(await iterate());
+  expect(Buffer.concat(received).equals(Buffer.concat(sent))).toBe(true);
+  expect(connection.lost).toHaveNthReturnedWith(1, 3_200_000);
+  // The turn in which it becomes a backlog, that lane's share, and the turn that ends it.
+  expect(Math.max(...iterationsMs)).toBeLessThanOrEqual(35);
+});
+
+test("a light connection passes those with a backlog, and only these have their lag measured", async () => {
+  const { open, iterate } = setUp();
+  const [busy, light] = [await open(400), await open(400)];
+  for (let count = 0; count < 200; count++) busy.socket.push(Buffer.alloc(16_000));
+  light.socket.push(Buffer.alloc(7));
+  for (let count = 0; count < 3; count++) await iterate();
+  light.socket.push(Buffer.alloc(15_000));
+  expect([light.sizes(), busy.socket.readableLength > 0]).toEqual([[7, 15_000], true]);
+  expect(busy.connection.fellBehind).toHaveBeenCalled();
+  expect(light.connection.fellBehind).not.toHaveBeenCalled();
 });

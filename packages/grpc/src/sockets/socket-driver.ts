@@ -8,44 +8,36 @@ import type { Socket } from "node:net";
 import type { OnError } from "../call.js";
 import type { Http2Connection } from "../core/connection.js";
 import { ChunkPool, type OutputChunk } from "../core/output.js";
-import { type AcceptPriority, acceptPriority } from "./accept-priority.js";
+import type { TimeBudget } from "../core/time-budget.js";
 import { type FlushBatch, flushBatch } from "./flush-batch.js";
+import { loopBudget } from "./loop-budget.js";
 import type { NodeTimers } from "./node-timers.js";
-import { lightFramesMax, type ReadingLimit, readingLimit, type WaitingReader } from "./reading-limit.js";
-import { setImmediate, setTimeout } from "./real-timers.js";
+import { setTimeout } from "./real-timers.js";
 
 /** The pool of all sockets of this process: chunks are of Node's kind, so that writing them makes no copy. */
 export const nodeChunkPool: ChunkPool = new ChunkPool((size) => Buffer.allocUnsafeSlow(size));
 
 /** How long a peer may take to close its side after we have said that it is over. */
 const goodbyeMs = 1000;
-/**
- * Node reads up to 32 chunks of a socket in a row, which may hold thousands of requests. After a chunk that reaches all
- * three of these limits, reading pauses until the next event-loop iteration.
- */
-const heavyChunk = { bytes: 32 * 1024, frames: 256, ms: 1 } as const;
-
-/** A turn of the `readingLimit` takes as many bytes as this many frames took in the last one. */
+/** A turn takes as many bytes as this many frames took in the last one. */
 const turn = { frames: 128, bytesMin: 4096, bytesMax: 65_536 } as const;
-/** The count of recent frames halves in this time. */
-const framesHalfLifeMs = 1000;
+/** A connection whose last turns had more frames and kilobytes than this has a backlog of its own. */
+const lightLoadMax = 64;
 
 /** What all sockets of an event loop share. A simulation has one for each member. */
 export interface SocketLoop {
-  readonly accepts: AcceptPriority;
-  readonly reading: ReadingLimit;
+  readonly budget: TimeBudget;
   readonly flushes: FlushBatch;
   after(delayMs: number, callback: () => void): void;
 }
 
 const nodeLoop: SocketLoop = {
-  accepts: acceptPriority,
-  reading: readingLimit,
+  budget: loopBudget,
   flushes: flushBatch,
-  after: (delayMs, callback) => void (delayMs > 0 ? setTimeout(callback, delayMs).unref() : setImmediate(callback)),
+  after: (ms, work) => void setTimeout(work, ms).unref(),
 };
 
-export class SocketDriver implements WaitingReader {
+export class SocketDriver {
   readonly #loop: SocketLoop;
   readonly #socket: Socket;
   readonly #timers: Pick<NodeTimers, "now">;
@@ -55,15 +47,14 @@ export class SocketDriver implements WaitingReader {
   #hasRoom = false;
   #flushScheduled = false;
   #paused = false;
-  /** Reading is suspended for the connection's `readDelayMs`, or after a heavy chunk. */
+  /** Reading is suspended for the connection's `readDelayMs`. */
   #throttled = false;
   #ending = false;
-  /** It waits for a turn of the `readingLimit`. */
+  /** It waits for a turn of its lane. */
   #isWaiting = false;
   #hasTurn = false;
-  #turnBytes: number = turn.bytesMax / 4;
-  /** The connection's recent frames, as of the last time that it had to wait for the `readingLimit`. */
-  readonly #recent = { frames: 0, frameCount: 0, atMs: 0 };
+  #turnBytes: number = turn.bytesMax;
+  #load = 0;
   readonly #onError: OnError | undefined;
 
   /** `onError` receives exceptions, which end the connection. Without it they are rethrown. */
@@ -101,24 +92,26 @@ export class SocketDriver implements WaitingReader {
     else this.#loop.flushes.add(this);
   }
 
+  /** Connections without a backlog have a lane of their own, so neither kind can starve the other. */
+  get #lane(): "backlog" | "reading" {
+    return this.#load > lightLoadMax ? "backlog" : "reading";
+  }
+
   #onChunk(chunk: Uint8Array): void {
     if (this.#ending) return;
-    const nowMs = this.#timers.now();
-    if (this.#hasTurn || (!this.#loop.accepts.isPausing && this.#loop.reading.admits(chunk.length, nowMs)))
-      return this.#onData(chunk, nowMs);
+    if (this.#hasTurn || this.#loop.budget.admits(this.#lane)) return this.#onData(chunk, this.#timers.now());
     this.#isWaiting = true;
     this.#control();
     this.#socket.unshift(chunk);
-    this.#fellBehind(nowMs);
-    if (this.#loop.accepts.isPausing) this.#loop.accepts.afterPause(() => this.#loop.reading.wait(this));
-    else this.#loop.reading.wait(this);
+    this.#fellBehind();
+    this.#loop.budget.wait(this.#lane, this.#takeTurn);
   }
 
   /** `read` joins the chunks that the socket holds, which over TLS may be hundreds of small records. */
-  takeTurn(): boolean {
-    if (this.#ending) return false;
+  readonly #takeTurn = (): void => {
+    if (this.#ending) return;
     const socket = this.#socket;
-    this.#fellBehind(this.#timers.now());
+    this.#fellBehind();
     const framesBefore = this.#connection.frameCount;
     const bytes = Math.min(socket.readableLength, this.#turnBytes);
     this.#hasTurn = true;
@@ -126,58 +119,39 @@ export class SocketDriver implements WaitingReader {
     this.#hasTurn = false;
     const frames = Math.max(1, this.#connection.frameCount - framesBefore);
     this.#turnBytes = Math.min(Math.max(Math.ceil((bytes * turn.frames) / frames), turn.bytesMin), turn.bytesMax);
-    if (this.#ending) return false;
-    const mayGoOn = this.#connection.readDelayMs === 0 && !this.#connection.congested;
-    if (mayGoOn && socket.readableLength > 0) return true;
-    this.#isWaiting = false;
-    this.#control();
-    return false;
-  }
+    this.#load = this.#load / 2 + frames + bytes / 1024;
+    if (this.#ending) return;
+    this.#isWaiting = !this.#throttled && !this.#connection.congested && socket.readableLength > 0;
+    if (this.#isWaiting) this.#loop.budget.wait(this.#lane, this.#takeTurn);
+    else this.#control();
+  };
 
   /** The lag of a light connection is not measured, so its calls are not refused for that. */
-  #fellBehind(nowMs: number): void {
-    if (this.recentFrames(nowMs) > lightFramesMax) this.#connection.fellBehind(nowMs);
-  }
-
-  /** New frames count as if they had arrived evenly since the last call. */
-  recentFrames(nowMs: number): number {
-    const recent = this.#recent;
-    const { frameCount } = this.#connection;
-    const halfLives = (nowMs - recent.atMs) / framesHalfLifeMs;
-    recent.frames = recent.frames / 2 ** halfLives + (frameCount - recent.frameCount) / Math.max(1, halfLives);
-    recent.frameCount = frameCount;
-    recent.atMs = nowMs;
-    return recent.frames;
+  #fellBehind(): void {
+    if (this.#lane === "backlog") this.#connection.fellBehind(this.#timers.now());
   }
 
   #onData(chunk: Uint8Array, beganMs: number): void {
     this.#receiving = true;
     // A plain view: what handlers are shown must not be a Buffer, whose `slice` would share its bytes.
     const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
-    const framesBefore = this.#connection.frameCount;
     try {
       this.#connection.receive(bytes, beganMs);
     } catch (error) {
       this.#onBroken(error);
     }
     this.#receiving = false;
-    const frames = this.#connection.frameCount - framesBefore;
-    if (this.#loop.accepts.isInBurst) this.#loop.accepts.readMs += this.#timers.now() - beganMs;
     if (this.#connection.readDelayMs > 0) this.#throttle(this.#connection.readDelayMs);
-    else if (!this.#hasTurn && bytes.length >= heavyChunk.bytes && frames >= heavyChunk.frames) {
-      if (this.#timers.now() - beganMs >= heavyChunk.ms) this.#throttle(0);
-    }
     this.flush();
+    this.#loop.budget.charge(this.#lane, this.#timers.now() - beganMs);
   }
 
   #throttle(delayMs: number): void {
     this.#throttled = true;
-    this.#loop.after(delayMs, () => this.#resume());
-  }
-
-  #resume(): void {
-    this.#throttled = false;
-    if (!this.#ending) this.#control();
+    this.#loop.after(delayMs, () => {
+      this.#throttled = false;
+      if (!this.#ending) this.#control();
+    });
   }
 
   /** Writes what the connection has. */

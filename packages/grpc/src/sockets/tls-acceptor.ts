@@ -7,8 +7,8 @@
 import type { Socket } from "node:net";
 import { performance } from "node:perf_hooks";
 import { createServer, type TLSSocket, type TlsOptions, type Server as TlsServer } from "node:tls";
-import { acceptPriority } from "./accept-priority.js";
 import { HandshakeQueue } from "./handshake-queue.js";
+import { loopBudget } from "./loop-budget.js";
 import { clearTimeout, setImmediate, setTimeout } from "./real-timers.js";
 import { alertRecord, alertSecret, type TlsAlert } from "./tls-alert.js";
 
@@ -71,7 +71,8 @@ export class TlsAcceptor {
    */
   readonly #silent: Map<string, Socket> = new Map();
   readonly #heard: Map<string, Socket> = new Map();
-  readonly #queue: HandshakeQueue;
+  readonly #queue = new HandshakeQueue(performance, loopBudget);
+  readonly #waitingMax: () => number;
   /** Those in the queue are not under way. */
   readonly #queued: Set<Socket> = new Set();
   /** What an alert would be encrypted with, until the handshake has ended. */
@@ -90,11 +91,7 @@ export class TlsAcceptor {
     this.#onSecure = onSecure;
     this.#onPlain = options.onPlain;
     this.#onLimit = options.onLimit;
-    this.#queue = new HandshakeQueue({
-      now: () => performance.now(),
-      defer: (callback) => void setImmediate(callback),
-      waitingMax,
-    });
+    this.#waitingMax = waitingMax;
     this.#server = createServer({
       ...(options.protocols && alpnOptions(options.protocols)),
       minVersion: "TLSv1.2",
@@ -120,7 +117,6 @@ export class TlsAcceptor {
 
   /** Takes a connection. Its handshake, which is expensive, begins when the client's hello has come. */
   accept(socket: Socket): void {
-    this.#queue.accepted();
     this.#count(socket, this.#silent);
     socket.on("error", () => socket.destroy());
     const onTimeout = (): void => {
@@ -129,27 +125,35 @@ export class TlsAcceptor {
     };
     receiveHello(socket, { timeoutMs: this.#handshakeTimeoutMs, onTimeout }, (firstByte, stopReading) => {
       this.#forget(nameOf(socket));
-      const isHandshake = firstByte === handshakeRecord;
-      if (isHandshake && (acceptPriority.isInBurst || !this.#queue.isEmpty)) return this.#enqueue(socket, stopReading);
+      if (firstByte === handshakeRecord) return this.#enqueue(socket, stopReading);
       stopReading();
-      if (isHandshake || this.#onPlain === undefined) this.#begin(socket);
+      if (this.#onPlain === undefined) this.#begin(socket);
       else this.#onPlain(socket);
     });
   }
 
   #enqueue(socket: Socket, stopReading: () => void): void {
-    this.#queued.add(socket);
-    const leave = this.#queue.add(socket.remoteAddress ?? "", () => {
-      this.#queued.delete(socket);
-      if (socket.destroyed) return;
-      acceptPriority.beganHandshake();
-      stopReading();
-      this.#begin(socket);
-    });
-    socket.on("close", () => {
+    let leave = (): void => {};
+    const onClose = (): void => {
       this.#queued.delete(socket);
       leave();
-    });
+    };
+    const begin = (): void => {
+      this.#queued.delete(socket);
+      // The listener would keep the hello in memory for as long as the connection lasts.
+      socket.off("close", onClose);
+      if (socket.destroyed) return;
+      stopReading();
+      this.#begin(socket);
+    };
+    const add = (): void => {
+      if (!socket.destroyed) leave = this.#queue.add(socket.remoteAddress ?? "", this.#waitingMax(), begin);
+    };
+    this.#queued.add(socket);
+    socket.on("close", onClose);
+    // In a burst the client may have given up, and Node reads the end of its input in the iteration after its last bytes.
+    if (loopBudget.isAccepting) setImmediate(() => setImmediate(add));
+    else add();
   }
 
   #begin(socket: Socket): void {

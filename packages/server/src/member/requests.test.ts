@@ -371,7 +371,7 @@ describe("read", () => {
     test("do not wait again for what they begin themselves", () => {
       for (const name of "abcd") reads.run(() => ask(name));
       reads.defer(() => ask("e"));
-      expect(turns()).toEqual(["a,b,c", "d,e"]);
+      expect(turns()).toEqual(["a,b,c", "d,e", ""]);
     });
   });
 

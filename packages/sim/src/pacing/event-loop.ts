@@ -16,7 +16,7 @@ const shortageIntervalMs = 250;
 
 export class EventLoop implements Clock {
   readonly budget: TimeBudget = new TimeBudget({ now: () => this.#nowMs, defer: (work) => this.immediate(work) });
-  readonly flushes: FlushBatch;
+  readonly flushes: FlushBatch = new FlushBatch(this.budget);
   longestIterationMs = 0;
   readonly #world: World;
   readonly #quotaMs: number;
@@ -37,7 +37,6 @@ export class EventLoop implements Clock {
     this.#period = { endMs: phaseMs, usedMs: 0 };
     this.#world = world;
     this.#quotaMs = cores < 1 ? cores * periodMs : Number.POSITIVE_INFINITY;
-    this.flushes = new FlushBatch({ now: () => this.#nowMs, defer: (work) => this.immediate(work) }, this.budget);
     this.budget.runningShare = () => this.#shortage.runningShare;
   }
 

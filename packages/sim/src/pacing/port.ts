@@ -9,7 +9,7 @@ import {
   serverLimits,
   TimerWheel,
 } from "@etcd-ts/grpc";
-import { AcceptPriority, HandshakeQueue, ReadingLimit, SocketDriver, type SocketLoop } from "@etcd-ts/grpc/internal";
+import { HandshakeQueue, SocketDriver, type SocketLoop } from "@etcd-ts/grpc/internal";
 import { costs } from "./costs.js";
 import type { EventLoop } from "./event-loop.js";
 import { linkMs, type ModelSocket } from "./socket.js";
@@ -39,14 +39,8 @@ export class ClientPort {
   constructor(loop: EventLoop, services: ServiceTable) {
     this.#loop = loop;
     this.#services = grpcServices(services);
-    const clock = { now: () => loop.now(), defer: (work: () => void) => loop.immediate(work) };
-    this.#sockets = {
-      accepts: new AcceptPriority(clock, loop.budget),
-      reading: new ReadingLimit({ ...clock, budget: loop.budget }),
-      flushes: loop.flushes,
-      after: (ms, work) => void (ms > 0 ? loop.setTimer(ms, work) : loop.immediate(work)),
-    };
-    this.#handshakes = new HandshakeQueue({ ...clock, waitingMax: () => backlogMax });
+    this.#sockets = { budget: loop.budget, flushes: loop.flushes, after: (ms, work) => void loop.setTimer(ms, work) };
+    this.#handshakes = new HandshakeQueue(loop, loop.budget);
     const advance = (): void => {
       this.#wheel.advance(loop.now());
       loop.setTimer(timerMs, advance);
@@ -62,19 +56,14 @@ export class ClientPort {
   #accept(): void {
     const dial = this.#backlog.shift() as Dial;
     this.#loop.spend(costs.accept);
-    this.#sockets.accepts.accepted();
-    this.#handshakes.accepted();
+    this.#loop.budget.accepted();
     this.#loop.post(() => this.#onHello(dial));
     if (this.#backlog.length > 0) this.#loop.post(() => this.#accept());
   }
 
   /** As `TlsAcceptor` does. */
   #onHello(dial: Dial): void {
-    if (!this.#sockets.accepts.isInBurst && this.#handshakes.isEmpty) return this.#shakeHands(dial);
-    const leave = this.#handshakes.add(dial.address, () => {
-      this.#sockets.accepts.beganHandshake();
-      this.#shakeHands(dial);
-    });
+    const leave = this.#handshakes.add(dial.address, backlogMax, () => this.#shakeHands(dial));
     dial.onClose = () => this.#loop.post(leave);
     if (dial.isClosed) dial.onClose();
   }
