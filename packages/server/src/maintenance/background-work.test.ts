@@ -186,39 +186,3 @@ test("a compaction that waits for room says so once a minute, and one that waits
   await clock.advance(10);
   expect(mvcc.counts.compactions).toBe(1);
 });
-
-/** A member with 8 GB, which is short of CPU time while `load.isHigh`. */
-function setUpOverloaded(parts = {}) {
-  const made = setUp({ dataBytes: () => 8e9, ...parts });
-  const load = { isHigh: true };
-  made.clock.isShortOfCpu = () => load.isHigh;
-  made.compact(450);
-  return { ...made, load };
-}
-
-test("the compaction of a large database waits while the member is overloaded, and does not count as lagging", async () => {
-  const resetCompactionLag = vi.fn();
-  const { clock, mvcc, load } = setUpOverloaded({ resetCompactionLag });
-  await clock.advance(5000);
-  expect(mvcc.counts.compactedRows).toBe(0);
-  expect(resetCompactionLag).toHaveBeenCalled();
-  load.isHigh = false;
-  await clock.advance(1500);
-  expect([mvcc.counts.compactedRows, mvcc.compactionPending]).toEqual([450, false]);
-});
-
-test("an overloaded member compacts if writers wait for that", async () => {
-  const { clock, mvcc } = setUpOverloaded({ mustKeepUp: () => true });
-  await clock.advance(1000);
-  expect(mvcc.counts.compactedRows).toBe(450);
-});
-
-test("an overloaded member compacts for a client that waits, and lets the next compaction wait again", async () => {
-  const { clock, mvcc, work, compact } = setUpOverloaded();
-  work.compact(true);
-  await clock.advance(1000);
-  expect(mvcc.counts.compactedRows).toBe(450);
-  compact(10);
-  await clock.advance(1000);
-  expect(mvcc.counts.compactedRows).toBe(450);
-});

@@ -28,7 +28,7 @@ export interface BackgroundParts extends DelayPorts {
   deletionsAllowed(): number;
   /** Whether the compaction is so far behind that writers must wait for it. */
   mustKeepUp(): boolean;
-  /** No compaction is left, or it waits on purpose. It has then not fallen behind the writers. */
+  /** No compaction is left, so none has fallen behind the writers. */
   resetCompactionLag(): void;
   diskFreeBytes(): number | undefined;
   /** Rows of one batch of a compaction, and the pause between batches, so that requests come in between. */
@@ -40,7 +40,7 @@ export interface BackgroundParts extends DelayPorts {
 
 /** On a disk that clients keep busy, a batch is deleted after this time even if its rows are not fetched yet. */
 const fetchWaitMsMax = 1000;
-/** How often a compaction that waits for a calmer time, or for watchers, looks again. */
+/** How often a compaction that waits for watchers looks again. */
 const delayPollMs = 20;
 const quietMs = 60_000;
 
@@ -102,10 +102,6 @@ export class BackgroundWork {
     this.#parts.clock.setTimer(pauseMs, () => {
       this.#compacting = false;
       if (this.#stopped) return;
-      if (!this.#parts.mustKeepUp() && this.#delay.shouldWait()) {
-        this.#parts.resetCompactionLag();
-        return this.#compactAfter(delayPollMs);
-      }
       // A step that met damage has left rows behind, so the compaction must not be finished. Nothing more is deleted from
       // a damaged database.
       const { quarantine, mvcc } = this.#parts;

@@ -1,28 +1,15 @@
-/**
- * Lets the compactions of a large database wait while the member is short of CPU time, as when it serves the clients of a
- * member that is down. They would take a good part of that time, and no client waits for them.
- *
- * Meanwhile the data may grow by a limited amount, which falls to nothing over the time that they may wait.
- *
- * It also limits the growth while a compaction waits for watchers.
- */
+/** Limits how long a compaction waits for watchers that need its rows, and how much the data grow meanwhile. */
 
-import type { Clock, Logger } from "../env.js";
+import type { Clock } from "../env.js";
 
 export interface DelayPorts {
-  readonly clock: Pick<Clock, "now" | "setTimer" | "isShortOfCpu">;
-  readonly logger: Logger;
+  readonly clock: Pick<Clock, "now" | "setTimer">;
   /** The size of all rows. */
   dataBytes(): number;
   /** Whether the data can grow by so much without coming near a quota or filling the disk. */
   hasRoomFor(bytes: number): boolean;
 }
 
-/** The compactions of a smaller database cost too little to matter. */
-const dataBytesMin = 1 << 30;
-const growthShareMax = 1 / 16;
-/** Members cannot compare their hashes during a compaction, so this is well below Kubernetes' interval of five minutes. */
-const delayMsMax = 120_000;
 /** A long read or a full disk can hold up a compaction, and must not hold up a defragmentation for ever. */
 const finishMsMax = 60_000;
 /** Half of etcdctl's default timeout, so that a stuck watcher does not make a physical compaction or a defragmentation fail. */
@@ -30,7 +17,6 @@ const awaitedMsMax = 2500;
 
 /** The compactions from when one is accepted until none is left. */
 interface Compactions {
-  readonly beganMs: number;
   readonly dataBytes: number;
   hasWaited: boolean;
   /** Since when a client has waited for their end. */
@@ -46,21 +32,6 @@ export class CompactionDelay {
     this.#ports = ports;
   }
 
-  /** To be called before each batch. */
-  shouldWait(): boolean {
-    const { clock, logger, hasRoomFor } = this.#ports;
-    const nowMs = clock.now();
-    const dataBytes = this.#ports.dataBytes();
-    const compactions = this.#current();
-    if (compactions.awaitedSinceMs !== undefined || dataBytes < dataBytesMin || clock.isShortOfCpu?.() !== true)
-      return false;
-    const growthMax = compactions.dataBytes * growthShareMax * (1 - (nowMs - compactions.beganMs) / delayMsMax);
-    if (growthMax <= 0 || dataBytes - compactions.dataBytes >= growthMax || !hasRoomFor(2 * growthMax)) return false;
-    if (!compactions.hasWaited) logger.log("info", "the compaction waits while the member is short of CPU time");
-    compactions.hasWaited = true;
-    return true;
-  }
-
   /** To be called while watchers need the rows. The writers may use half of the room that was left, and no more. */
   mayWaitForWatchers(): boolean {
     const compactions = this.#current();
@@ -72,7 +43,7 @@ export class CompactionDelay {
     return true;
   }
 
-  /** A client waits for the end of the compactions under way, so they wait no more for CPU time, and only briefly for watchers. */
+  /** A client waits for the end of the compactions under way, so they wait only briefly. */
   awaited(): void {
     this.#current().awaitedSinceMs ??= this.#ports.clock.now();
   }
@@ -95,10 +66,8 @@ export class CompactionDelay {
   }
 
   #current(): Compactions {
-    const { clock, dataBytes } = this.#ports;
     this.#compactions ??= {
-      beganMs: clock.now(),
-      dataBytes: dataBytes(),
+      dataBytes: this.#ports.dataBytes(),
       hasWaited: false,
       awaitedSinceMs: undefined,
       whenEnded: [],
