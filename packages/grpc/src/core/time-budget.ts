@@ -3,7 +3,7 @@
  * Work whose lane has used its share waits for a later one. docs/internals/scheduling.md has the rules and their reasons.
  */
 
-export type Share = "accepts" | "handshakes" | "reading" | "backlog" | "apply" | "queues" | "sending";
+export type Share = "accepts" | "handshakes" | "reading" | "backlog" | "gets" | "apply" | "queues" | "sending";
 
 /** Each lane gets `msMin` of an otherwise idle iteration, and never more than `percent` of the cap. */
 export const shares: Readonly<Record<Share, { readonly msMin: number; readonly percent: number }>> = {
@@ -11,6 +11,7 @@ export const shares: Readonly<Record<Share, { readonly msMin: number; readonly p
   handshakes: { msMin: 4, percent: 20 },
   reading: { msMin: 10, percent: 10 },
   backlog: { msMin: 20, percent: 20 },
+  gets: { msMin: 4, percent: 10 },
   apply: { msMin: 10, percent: 30 },
   queues: { msMin: 2, percent: 40 },
   sending: { msMin: 4, percent: 10 },

@@ -17,9 +17,9 @@ const abandoned: Refused = { refusal: { code: 1, message: "context canceled" } }
 
 /**
  * Each thread gets as much CPU time as the event loop, which serves all other calls. While those are being refused and CPU
- * time is short, a thread therefore pauses after each job, for a multiple of the job's time. It looks again after each step.
+ * time is short, a thread therefore pauses after each job, for a multiple of the job's time.
  */
-const pause = { factor: 2, stepsMax: 4, jobMsMin: 1, msMax: 2000 } as const;
+const pause = { factor: 2, msMax: 2000 } as const;
 
 export type Refused = { readonly refusal: Refusal };
 
@@ -109,21 +109,12 @@ export class Passwords {
     try {
       return await job();
     } finally {
-      const jobMs = (this.#overload?.clock.now() ?? 0) - beganMs;
-      this.#pause(
-        Math.min(pause.factor * jobMs, pause.msMax) / pause.stepsMax,
-        jobMs < pause.jobMsMin ? 0 : pause.stepsMax,
-        refusals,
-      );
+      const overload = this.#overload;
+      if (overload?.clock.isShortOfCpu?.() === true && overload.otherRefusals() > refusals) {
+        const pauseMs = Math.min(pause.factor * (overload.clock.now() - beganMs), pause.msMax);
+        overload.clock.setTimer(pauseMs, () => this.#handOver());
+      } else this.#handOver();
     }
-  }
-
-  #pause(stepMs: number, steps: number, refusalsBefore: number): void {
-    const overload = this.#overload;
-    const refusals = overload?.otherRefusals() ?? 0;
-    if (steps === 0 || refusals === refusalsBefore || overload?.clock.isShortOfCpu?.() !== true)
-      return this.#handOver();
-    overload.clock.setTimer(stepMs, () => this.#pause(stepMs, steps - 1, refusals));
   }
 
   #handOver(): void {

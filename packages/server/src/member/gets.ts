@@ -3,7 +3,7 @@
 import type { Reason } from "@etcd-ts/api";
 import { Fetches } from "@etcd-ts/store";
 import { memberFlow } from "../scheduler/fair-queue.js";
-import { getBlocksPerIteration, getResponses, keptRequests, waitLimits } from "../scheduler/limits.js";
+import { getCosts, keptRequests, waitLimits } from "../scheduler/limits.js";
 import { Overload } from "../scheduler/overload.js";
 import type { Permissions } from "./permissions.js";
 import { isRefused, type ShortRead } from "./read.js";
@@ -16,8 +16,6 @@ export class Gets {
   readonly #queues: ReadQueues;
   readonly #permissions: Permissions;
   readonly #overload: Overload;
-  /** Blocks that gets have decoded in this event-loop iteration. Their responses count as blocks too. */
-  #decodedBlocks = 0;
   #fetchingGets = 0;
   /** The average size of the latest responses to gets. */
   #getBytes = 0;
@@ -44,7 +42,7 @@ export class Gets {
   /** Serving a small get from memory costs little more than refusing it, so a refusal would only lose it. */
   #refusesEarly(requester: RequestContext): boolean {
     const ahead = this.#ports.scheduler.queues.gets.depth(requester.flow ?? memberFlow);
-    return (ahead > 0 || this.#getBytes >= getResponses.bytesMin) && this.#overload.refusesEarly(requester, ahead);
+    return (ahead > 0 || this.#getBytes >= getCosts.smallBytesMax) && this.#overload.refusesEarly(requester, ahead);
   }
 
   #readConfirmed<Result>(requester: RequestContext, read: ShortRead<Result>, refusal: Reason | undefined): void {
@@ -57,24 +55,17 @@ export class Gets {
     }
   }
 
-  /** Gets run at once, unless their row is on the disk or those of this iteration have decoded or sent much. */
+  /** Gets run at once, unless their row is on the disk or their lane has used its share. */
   #readSoon<Result>(requester: RequestContext, read: ShortRead<Result>): void {
     const backend = this.#ports.backend();
     if (backend.isCold?.() === true && this.#waitsForDisk(requester, read)) return;
-    if (this.#decodedBlocks >= getBlocksPerIteration || this.#ports.scheduler.queues.gets.depth() > 0)
-      return this.#scheduleGet(requester, read);
+    const { budget, queues } = this.#ports.scheduler;
+    if (queues.gets.depth() > 0 || !budget.admits("gets")) return this.#scheduleGet(requester, read);
     const before = backend.blockReads?.() ?? 0;
     this.#readNow(requester, read);
-    const { responseBytes = 0 } = read;
-    const sentBlocks = responseBytes < getResponses.bytesMin ? 0 : responseBytes / getResponses.bytesPerBlock;
-    const blocks = (backend.blockReads?.() ?? 0) - before + sentBlocks;
-    if (blocks > 0 && this.#decodedBlocks === 0) this.#ports.clock.defer(this.#forgetDecodedBlocks);
-    if (blocks > 0) this.#decodedBlocks += blocks;
+    const blocks = (backend.blockReads?.() ?? 0) - before;
+    budget.charge("gets", blocks * getCosts.blockMs + (read.responseBytes ?? 0) / getCosts.bytesPerMs);
   }
-
-  readonly #forgetDecodedBlocks = (): void => {
-    this.#decodedBlocks = 0;
-  };
 
   #waitsForDisk<Result>(requester: RequestContext, read: ShortRead<Result>): boolean {
     let isDropped = this.#fetchingGets >= waitLimits.fetchingGets;
@@ -103,7 +94,7 @@ export class Gets {
   #scheduleGet<Result>(requester: RequestContext, read: ShortRead<Result>): void {
     const begin = (): void => {
       this.#readNow(requester, read);
-      this.#ports.scheduler.chargeLater((read.responseBytes ?? 0) / getResponses.bytesPerMs);
+      this.#ports.scheduler.chargeLater((read.responseBytes ?? 0) / getCosts.bytesPerMs);
     };
     this.#queues.withinShare(requester, read.keptBytes, begin, this.#overload, "gets");
   }
@@ -130,6 +121,6 @@ export class Gets {
     }
     this.#overload.served(arrivedMs + ms);
     read.answer(result);
-    this.#getBytes += ((read.responseBytes ?? 0) - this.#getBytes) >> getResponses.averageShift;
+    this.#getBytes += ((read.responseBytes ?? 0) - this.#getBytes) >> getCosts.averageShift;
   }
 }

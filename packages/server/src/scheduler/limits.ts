@@ -12,14 +12,12 @@ export const quantumMs = 0.25;
 /** Units of the store's work, about a microsecond each, in one slice of a long task. */
 export const sliceUnits = 4000;
 
-/** Once the gets of an iteration have decoded so many blocks, which takes some milliseconds, further ones are queued. */
-export const getBlocksPerIteration = 64;
-export const getResponses = {
-  /** Sending so many bytes takes about as long as decoding a block. */
-  bytesPerBlock: 16_384,
+/** Gets are too short to be timed, so they are charged for the blocks that they decode and the bytes that they send. */
+export const getCosts = {
+  blockMs: 0.0625,
   bytesPerMs: 262_144,
-  /** Smaller responses are not counted. */
-  bytesMin: 1024,
+  /** Refusing a get with a smaller response saves nothing. */
+  smallBytesMax: 1024,
   /** Their size is averaged over about 2 to the power of this many gets. */
   averageShift: 5,
 } as const;
@@ -167,8 +165,8 @@ export const writes = {
   sharedForMs: 3000,
   keptPerTick: 0.93,
   writersMax: 10_000,
-  /** Outside an overload, the window lets this rate pass, as far as `evenWindowBytesMin` does. */
-  slowBytesPerMs: 5000,
+  /** Outside an overload, an idle member lets this rate pass, as far as `evenWindowBytesMin` does. */
+  steadyBytesPerMs: 20_000,
   /** Room beside the window for flows that have nothing waiting. */
   expressBytesMax: 32_768,
   /** Waiting writes that are refused, or have ended, in one iteration. When an overload begins, thousands are late at once. */

@@ -12,7 +12,6 @@ import type { Cell } from "../metrics/labelled.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import type { LimitStatus, Refusal } from "../refusal.js";
 import { overload } from "./limits.js";
-import { Pauses } from "./pauses.js";
 
 /** What the rule needs of a call. */
 export interface TimedCall {
@@ -33,26 +32,24 @@ const overloaded: LimitStatus = {
   limit: "overload",
 };
 
-/** V8 stores this as a fraction. A field that began as an integer would make it discard optimised code when an overload begins. */
-const zero = -0;
-
 export class Overload {
   readonly #kind: OverloadKind;
   readonly #metrics: QueueMetrics | undefined;
   readonly #refusals: Cell | undefined;
-  readonly #pauses = new Pauses();
+  /** The longest time without a served call that waiting calls may still have felt. */
+  readonly #stall = { ms: 0, untilMs: 0 };
   /** The time after which calls have lately failed. It is 0 while there is no overload. */
-  #missedMs = zero;
+  #missedMs = 0;
   /** When the overload ends, unless another call fails or `#surplus` is positive. */
-  #untilMs = zero;
+  #untilMs = 0;
   /** The calls that were refused since `#untilMs` was set, less those that were served. */
-  #surplus = zero;
+  #surplus = 0;
   /** The shares of admission that late calls have collected. One is admitted whenever they add up to 1. */
-  #admissions = zero;
+  #admissions = 0;
   /** The first of the calls that have lately failed outside an overload. */
   #firstMiss: { readonly startedMs: number; readonly timeoutMs: number } | undefined;
   /** The calls that were served since a time. The older half is forgotten whenever they span a whole deadline. */
-  readonly #recent = { count: zero, sinceMs: zero, untilMs: zero };
+  readonly #recent = { count: 0, sinceMs: 0, untilMs: 0 };
 
   constructor(kind: OverloadKind, metrics?: QueueMetrics) {
     this.#kind = kind;
@@ -122,8 +119,12 @@ export class Overload {
   /** A call has been served. */
   served(nowMs: number): void {
     this.#surplus--;
-    this.#pauses.progressed(nowMs);
     const recent = this.#recent;
+    const stall = this.#stall;
+    if (nowMs - recent.untilMs >= stall.ms || nowMs - stall.untilMs > stall.ms / overload.stalledShare) {
+      stall.ms = nowMs - recent.untilMs;
+      stall.untilMs = nowMs;
+    }
     const spanMs = Math.max(this.#missedMs, overload.rateSpanMsMin);
     if (nowMs - recent.sinceMs > spanMs) {
       recent.count *= spanMs / 2 / (nowMs - recent.sinceMs);
@@ -146,8 +147,8 @@ export class Overload {
     // A cancellation says nothing about the calls that wait until their deadline.
     if (timeoutMs === undefined || nowMs - startedMs < timeoutMs * overload.sameDeadline) return;
     // The backlog of a stall may clear by itself, and refusals would then only add to its failures. Later calls show whether it does.
-    const isStall = this.#pauses.longestMs(startedMs, nowMs) >= (nowMs - startedMs) * overload.stalledShare;
-    if (!isStall) this.#countMiss(startedMs, timeoutMs, nowMs);
+    const stallMs = Math.max(nowMs - this.#recent.untilMs, this.#stall.untilMs > startedMs ? this.#stall.ms : 0);
+    if (stallMs < (nowMs - startedMs) * overload.stalledShare) this.#countMiss(startedMs, timeoutMs, nowMs);
   }
 
   #countMiss(startedMs: number, timeoutMs: number, nowMs: number): void {

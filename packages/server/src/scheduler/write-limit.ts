@@ -15,18 +15,18 @@ type Writer = { bytes: number; atMs: number };
 const nobody: Writer = { bytes: Number.POSITIVE_INFINITY, atMs: 0 };
 
 export class WriteLimit {
-  /** The last write may overshoot it, so one of any size passes. */
-  bytes: number = windowBytesMax;
   readonly #clock: Pick<Clock, "idleMs">;
   readonly #heartbeatMs: number;
   #runningShare = 1;
+  #idleShare = 0;
   /** The latency to aim at in an overload, and otherwise 0. */
   #overloadMs = 0;
   /** What the cluster finishes within the target latency. */
   #fittingBytes: number = windowBytesMin;
   /** The last sample, and what other members have written since. */
   readonly #last = { atMs: Number.NEGATIVE_INFINITY, latencyMs: 0, idleMs: 0, othersBytes: 0 };
-  #lastingMs = 0;
+  /** When the oldest write in flight was proposed, or a little earlier. */
+  oldestMs = 0;
   /** The typical latency of a write with little ahead of it. */
   #unloadedMs = 1;
   /** The writes that were applied lately, and the CPU time that took. */
@@ -44,6 +44,14 @@ export class WriteLimit {
     this.#heartbeatMs = schedulerOf(clock)?.budget.capMs ?? 100;
   }
 
+  /** The last write may overshoot it, so one of any size passes. */
+  bytesAt(nowMs: number): number {
+    const evenBytes = this.#writers.size > 1 ? writes.evenWindowBytesMin : windowBytesMax;
+    const isTight = this.#hasGreedyFlow || this.#overloadMs > 0;
+    const leastBytes = isTight ? this.#leastBytes(nowMs - this.oldestMs) : evenBytes;
+    return Math.min(Math.max(this.#fittingBytes, leastBytes), this.#applyFactor * this.#applyBytes);
+  }
+
   wrote(name: Flow | number, bytes: number, atMs: number): void {
     if (typeof name === "number" && this.#writers.size === 0) return;
     const writer = this.#writers.get(name) ?? { bytes: 0, atMs };
@@ -55,11 +63,12 @@ export class WriteLimit {
     writer.bytes += bytes;
     writer.atMs = atMs;
     if (typeof name === "number") this.#last.othersBytes += bytes;
-    else if (!this.#hasGreedyFlow && this.#isGreedy(writer.bytes)) this.#update(true);
+    else this.#hasGreedyFlow ||= this.#isGreedy(writer.bytes);
   }
 
   /** `inFlightBytes` is the most that was in flight with the write. */
   applied(bytes: number, inFlightBytes: number, proposedMs: number, nowMs: number, applyMs: number): void {
+    this.oldestMs = proposedMs;
     this.#applied.bytes += bytes;
     // One mass delete must not make all writes look slow for long.
     this.#applied.ms += Math.min(applyMs, this.#heartbeatMs) * this.#runningShare;
@@ -68,15 +77,15 @@ export class WriteLimit {
     if (proposedMs < last.atMs) return;
     const [latencyMs, idleMs] = [Math.max(nowMs - proposedMs, 0.01), this.#clock.idleMs?.() ?? 0];
     const idleShare = (idleMs - last.idleMs) / Math.max(nowMs - last.atMs, latencyMs);
+    this.#idleShare = idleShare;
     // An election or a stalled disk delays one round trip, and must not count as typical.
     const lastingMs = Math.min(latencyMs, last.latencyMs);
-    if (inFlightBytes - bytes - writes.expressBytesMax <= this.#leastBytes) {
+    if (inFlightBytes - bytes - writes.expressBytesMax <= this.#leastBytes(latencyMs)) {
       // Only the latency counts that the load cannot explain: not this member's work, nor that for more than three small windows.
       const allBytes = inFlightBytes + (last.othersBytes * latencyMs) / Math.max(nowMs - last.atMs, latencyMs);
       const share = (inFlightBytes <= windowBytesMin ? 1 : idleShare) * Math.min(1, (3 * windowBytesMin) / allBytes);
       this.#unloadedMs += (share * lastingMs - this.#unloadedMs) / 2;
     }
-    this.#lastingMs = Math.max(lastingMs, 0.75 * this.#lastingMs);
     const leastMs = targetMsMin + (largeTargetMsMin - targetMsMin) * Math.min(1, bytes / largeBytes);
     const targetMs = Math.max(leastMs, this.#overloadMs, this.#unloadedMs * (this.#overloadMs > 0 ? 2 : latencyFactor));
     const before = this.#fittingBytes;
@@ -92,7 +101,6 @@ export class WriteLimit {
     last.latencyMs = latencyMs;
     last.idleMs = idleMs;
     last.othersBytes = 0;
-    this.#update(this.#hasGreedyFlow);
   }
 
   /** See `Overload.missedMsAt`. */
@@ -114,7 +122,7 @@ export class WriteLimit {
     const applied = this.#applied;
     if (applied.ms > 8 * this.#heartbeatMs || applied.bytes > 16 * windowBytesMax)
       Object.assign(applied, { bytes: applied.bytes / 2, ms: applied.ms / 2 });
-    this.#update(this.#isGreedy(largestBytes));
+    this.#hasGreedyFlow = this.#isGreedy(largestBytes);
   }
 
   /** What the member applies in half a heartbeat interval. Thousands of lease grants are few bytes, and may take seconds. */
@@ -123,20 +131,15 @@ export class WriteLimit {
     return Math.max(bytes, writes.expressBytesMax);
   }
 
-  /** It keeps a modest rate going while the latency of disks that have become slow is not learned yet. */
-  get #leastBytes(): number {
-    const slowBytes = Math.min(this.#lastingMs * writes.slowBytesPerMs * this.#runningShare, writes.evenWindowBytesMin);
-    return Math.max(windowBytesMin, this.#overloadMs > 0 ? 0 : slowBytes);
+  /** Outside an overload a steady rate passes at any latency, so disks that become slow stop no writer that they could serve. */
+  #leastBytes(latencyMs: number): number {
+    // A member without idle time may be at its capacity, and the rate must stay below that.
+    const share = this.#runningShare * Math.max(1 / 4, this.#idleShare);
+    const bytesPerMs = this.#overloadMs > 0 ? 0 : writes.steadyBytesPerMs * share;
+    return Math.min(Math.max(windowBytesMin, latencyMs * bytesPerMs), writes.evenWindowBytesMin);
   }
 
   #isGreedy(bytes: number): boolean {
     return bytes >= windowBytesMin && bytes > writes.greedyFactor * Math.min(this.#lightest.bytes, this.#newest.bytes);
-  }
-
-  #update(hasGreedyFlow: boolean): void {
-    this.#hasGreedyFlow = hasGreedyFlow;
-    const evenBytes = this.#writers.size > 1 ? writes.evenWindowBytesMin : windowBytesMax;
-    const leastBytes = hasGreedyFlow || this.#overloadMs > 0 ? this.#leastBytes : evenBytes;
-    this.bytes = Math.min(Math.max(this.#fittingBytes, leastBytes), this.#applyFactor * this.#applyBytes);
   }
 }

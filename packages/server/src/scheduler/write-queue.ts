@@ -90,7 +90,7 @@ export class WriteQueue {
   /** A ticket if the write may be proposed at once; otherwise it has to `wait`. */
   admit(flow: Flow, bytes: number, arrivedMs: number): WriteTicket | undefined {
     if (this.#mustWait()) return undefined;
-    const isExpress = this.#waiting.depth > 0 || this.#inFlightBytes >= this.#limit.bytes;
+    const isExpress = this.#waiting.depth > 0 || this.#inFlightBytes >= this.#limit.bytesAt(arrivedMs);
     // A small write of a flow without a backlog would otherwise wait for one round trip more.
     if (isExpress && (this.#expressBytes + bytes > writes.expressBytesMax || this.#waiting.depthOf(flow) > 0))
       return undefined;
@@ -158,6 +158,7 @@ export class WriteQueue {
     proposedMs: number,
     timeoutFromMs: number,
   ): WriteTicket {
+    if (this.inFlightBytes === 0) this.#limit.oldestMs = proposedMs;
     if (isExpress) this.#expressBytes += bytes;
     else this.#inFlightBytes += bytes;
     this.#limit.wrote(flow, bytes, proposedMs);
@@ -175,7 +176,7 @@ export class WriteQueue {
     this.#isDraining = true;
     const proposedMs = this.#clock.now();
     let dropped = 0;
-    while (this.#inFlightBytes < this.#limit.bytes && !this.#mustWait()) {
+    while (this.#inFlightBytes < this.#limit.bytesAt(proposedMs) && !this.#mustWait()) {
       const next = this.#waiting.shift();
       if (next === undefined) break;
       const { flow, item, mayBegin } = next;
