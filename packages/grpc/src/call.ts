@@ -89,6 +89,8 @@ export interface ServerCall {
   readonly arrivedMs: number;
   /** It is earlier than `arrivedMs` by the time that the request has waited to be read, as far as that is known. */
   readonly startedMs?: number;
+  /** Its handler's `screen` has let it in. */
+  readonly isScreened?: boolean;
   /** True once the call has ended for whatever reason. */
   readonly ended: boolean;
 
@@ -171,8 +173,9 @@ export interface CallObserver {
   ended(code: StatusCode, known: number): void;
 }
 
+/** After `endLater`, `screen` sees the beginning of the connection's large requests. If it ends the call, the rest is not sent. */
 export type MethodHandler = (
-  | { readonly kind: "request"; readonly handle: RequestHandler }
+  | { readonly kind: "request"; readonly handle: RequestHandler; readonly screen?: RequestHandler }
   | { readonly kind: "stream"; readonly open: StreamHandler }
 ) & { readonly observer?: CallObserver };
 

@@ -23,7 +23,7 @@ export interface TimedConnection {
    */
   failOwing(sinceMs: number): boolean;
   sendKeepalive(): void;
-  reviewBacklog(): void;
+  review(): void;
   reportLimit(limit: LimitName): void;
 }
 
@@ -109,7 +109,7 @@ export class ConnectionTimeouts implements TimerEntry {
     const isWhole = bodyTimeoutMs === 0 || connection.failOwing(nowMs - bodyTimeoutMs);
     this.#lookForLife(nowMs);
     if (connection.over) return;
-    if (isWhole) return connection.reviewBacklog();
+    if (isWhole) return connection.review();
     this.#timers.cancel(this);
     this.#timers.schedule(this, nowMs + nextPartMs);
   }

@@ -66,6 +66,7 @@ export interface ConnectionConfig {
 
 /** The connection's cap allows at least this many messages of any size: several huge responses may complete at once. */
 const largeMessagesMin = 8;
+const narrowMs = 2000;
 /** The number of stream table slots that are checked at a time for overdue messages. */
 const placesPerLook = 16_384;
 
@@ -102,6 +103,8 @@ export class Http2Connection {
   #draining = false;
   /** When the last stream was closed, or the connection made. */
   #lastStreamMs: number;
+  /** When the windows may be wide again. */
+  #narrowUntilMs = 0;
   /** Streams we have ended while the peer has not; they are reset at the next flush if it has not by then. */
   #lingering: Http2Stream[] = [];
 
@@ -363,6 +366,16 @@ export class Http2Connection {
     this.#windows.consume(stream, bytes);
   }
 
+  get hasNarrowWindows(): boolean {
+    return this.#windows.isNarrow;
+  }
+
+  /** See `ReceiveWindows.narrow`. `review` undoes it once this is no longer called. */
+  narrowWindows(): void {
+    this.#narrowUntilMs = this.nowMs + narrowMs;
+    if (!this.#windows.isNarrow) this.#windows.narrow(this.#table.list());
+  }
+
   /** Ends a stream at once, for reasons of our own; its sink is not notified. */
   reset(stream: Http2Stream, code: ErrorCode): void {
     if (!stream.closed) this.#resetOwn(stream, code);
@@ -599,7 +612,8 @@ export class Http2Connection {
     return this.#table.cameRound;
   }
 
-  reviewBacklog(): void {
+  review(): void {
+    if (this.#windows.isNarrow && this.nowMs >= this.#narrowUntilMs) this.#windows.widen();
     if (this.#scheduler.streaming.review()) this.#wantFlush();
   }
 

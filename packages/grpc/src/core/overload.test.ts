@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { data, frame, headers, message, request, requestPairs, reset } from "../testing/frames.js";
 import { MemoryServer } from "../testing/memory-server.js";
-import { ErrorCode, Flag, FrameType } from "./protocol.js";
+import { ErrorCode, Flag, FrameType, readUint32 } from "./protocol.js";
 
 const path = "/t.T/Call";
 const busy = { code: 2, message: "busy" };
@@ -95,4 +95,61 @@ test.each([
   server.receive(bytes.subarray(0, -1));
   server.advance(3000).receive(bytes.subarray(-1));
   expect(lags.at(-1)).toBe(lagMs);
+});
+
+/** It refuses the requests that begin with "n". */
+function screeningServer() {
+  const seen = [];
+  const judge = (stage) => (call, bytes) => {
+    seen.push(`${stage} ${bytes.length}${call.isScreened ? " screened" : ""}`);
+    if (bytes[0] === "n".charCodeAt(0)) call.endLater(busy, call.arrivedMs + 500);
+    else if (stage === "whole") call.end({ code: 0, message: "" });
+  };
+  const services = new Map([
+    [path, { kind: "request", handle: judge("whole"), screen: judge("beginning") }],
+    ["/t.T/Watch", { kind: "stream", open: () => ({ onMessage: () => {}, onHalfClose: () => {} }) }],
+  ]);
+  const server = MemoryServer.started({ services });
+  /** The changes of the initial window, and the streams that got more. */
+  const windows = () =>
+    server.frames().flatMap(({ type, streamId, payload }) => {
+      if (type === FrameType.settings) return [`initial ${readUint32(payload, 2)}`];
+      return type === FrameType.windowUpdate ? [`${streamId} +${readUint32(payload, 0)}`] : [];
+    });
+  return { server, seen, windows };
+}
+
+const fullWindow = 512 * 1024;
+const large = (letter) => letter.repeat(15_000);
+
+test("after a large request is refused, only admitted calls and open streams get more than 2 KiB", () => {
+  const { server, seen, windows } = screeningServer();
+  server.receive(headers(1, requestPairs("/t.T/Watch")), request(3, path, large("n")));
+  expect(windows()).toEqual(["initial 2048", `1 +${fullWindow - 2048}`]);
+
+  const begin = (id, letter) => [headers(id, requestPairs(path)), data(id, message(large(letter)).subarray(0, 2048))];
+  server.receive(...begin(5, "n"), ...begin(7, "y"), request(9, path, "y"));
+  expect(windows()).toEqual([`7 +${fullWindow}`]);
+  server.receive(data(7, message(large("y")).subarray(2048), { endStream: true }));
+  expect(seen).toEqual(["whole 15000", "beginning 2043", "beginning 2043", "whole 1", "whole 15000 screened"]);
+  server.frames();
+  expect(server.advance(600).said()).toEqual([refusal(3), refusal(5), "resetStream 5 NO_ERROR"]);
+});
+
+test("the windows are wide again soon after the last refusal, and a stream is given its window only once", () => {
+  const { server, seen, windows } = screeningServer();
+  server.receive(headers(1, requestPairs("/t.T/Watch")), request(3, path, large("n")));
+  windows();
+  server.advance(7100);
+  expect(windows()).toEqual([`initial ${fullWindow}`]);
+  server.receive(headers(5, requestPairs(path)), data(5, message(large("n")).subarray(0, 2048)));
+  expect(seen).toEqual(["whole 15000"]);
+  server.receive(request(7, path, large("n")));
+  expect(windows()).toEqual(["initial 2048", `5 +${fullWindow}`]);
+});
+
+test("refusing a small request leaves the windows as they are", () => {
+  const { server, seen, windows } = screeningServer();
+  server.receive(request(1, path, "n".repeat(2000)));
+  expect([seen, windows()]).toEqual([["whole 2000"], []]);
 });

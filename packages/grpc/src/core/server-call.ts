@@ -17,10 +17,10 @@ import {
 import type { Http2Connection } from "./connection.js";
 import type { GrpcRequest } from "./grpc-request.js";
 import type { HeaderBlock } from "./hpack-decoder.js";
-import { LateEnd } from "./late-end.js";
 import { parseTrailers } from "./message-head.js";
 import { type Gunzip, MessageReader, messagePrefixBytes } from "./message-reader.js";
 import { ErrorCode, frameHeaderBytes, readUint32, writeUint32 } from "./protocol.js";
+import { narrowWindowBytes } from "./receive-windows.js";
 import { okFrame, type ResponseHead, responseHead, trailersBlock, trailersOnlyBlock } from "./response-head.js";
 import type { Http2Stream, StreamClosure, StreamSink } from "./stream.js";
 import type { TimerEntry, TimerWheel } from "./timer-wheel.js";
@@ -60,6 +60,7 @@ interface MessagePlace {
 export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   ended = false;
   arrivedMs = 0;
+  isScreened = false;
   // For the timer wheel.
   deadlineMs = 0;
   previousTimer: TimerEntry | undefined = undefined;
@@ -82,6 +83,10 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   #halfCloseDue = false;
   /** How long the request has waited to be read. See `InputLag`. */
   #lagMs = 0;
+  /** The size of the request, once its first bytes have come. */
+  #requestBytes = 0;
+  /** The status that `endLater` has yet to send. */
+  #lateStatus: Status | undefined;
   /** Its deadline had passed before it was read. */
   #isSkipped = false;
   /** Received bytes whose window has not been given back. */
@@ -258,12 +263,15 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
 
   endLater(status: Status, atMs: number): void {
     const { connection, refusal, timers } = this.#config;
-    if (this.ended || this.#headersSent || atMs <= connection.nowMs || refusal?.() !== undefined)
-      return this.end(status);
+    if (this.ended || this.#headersSent || refusal?.() !== undefined) return this.end(status);
+    this.#stream.isWindowWithheld = true;
+    if (this.#requestBytes > narrowWindowBytes) connection.narrowWindows();
+    if (atMs <= connection.nowMs) return this.end(status);
     this.#finish(status.code);
-    const late = new LateEnd(this.#config, this.#stream, trailersOnlyBlock(this.#head, status));
-    this.#stream.sink = late;
-    timers.schedule(late, atMs);
+    // An overloaded server holds thousands of these calls for a second or two.
+    this.#reader = this.#cancelCallback = undefined;
+    this.#lateStatus = status;
+    timers.schedule(this, atMs);
   }
 
   pauseReceiving(): void {
@@ -320,6 +328,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   #receive(bytes: Uint8Array, start: number, end: number, endStream: boolean): void {
     const size = end - start;
     this.#unconsumedBytes += size;
+    if (this.#requestBytes === 0 && !this.ended) this.#onFirstData(bytes, start, end);
     if (this.ended) return this.#giveBack();
     if (this.#isSkipped) return this.#discard(endStream);
     if (this.#reader === undefined && !this.#paused && isWholeMessage(bytes, start, end, this.#sizeMax)) {
@@ -333,17 +342,39 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     this.#onPartialData(bytes, start, end, endStream);
   }
 
-  /** The call ends with its request, because a response before that would need a reset too. */
+  #onFirstData(bytes: Uint8Array, start: number, end: number): void {
+    const from = start + messagePrefixBytes;
+    this.#requestBytes = end < from ? end - start : messagePrefixBytes + readUint32(bytes, start + 1);
+    const { handler } = this.#request;
+    if (this.#requestBytes <= end - start || !this.#config.connection.hasNarrowWindows || this.#isSkipped) return;
+    // A compressed request cannot be judged by its beginning.
+    if (handler.kind !== "request" || handler.screen === undefined || bytes[start] !== 0) return;
+    this.#arrive();
+    // The rest of the request would wait as long again.
+    this.#lagMs *= 2;
+    handler.screen(this, bytes.subarray(from, end));
+    this.isScreened = true;
+  }
+
+  /** The call ends with its request if that is on its way, because a response before that would need a reset too. */
   #discard(endStream: boolean): void {
-    this.#giveBack();
-    if (!endStream) return;
-    this.arrivedMs = this.#config.connection.nowMs;
-    this.#observe(this.#request.handler.observer);
-    this.end(deadlineStatus);
+    if (!endStream && !this.#config.connection.hasNarrowWindows) return this.#giveBack();
+    this.#arrive();
+    this.endLater(deadlineStatus, 0);
+  }
+
+  /** The request of a unary call has come, or as much of it as is needed to judge it. */
+  #arrive(): void {
+    const { handler, timeoutMs } = this.#request;
+    const { nowMs, streamCount } = this.#config.connection;
+    this.arrivedMs = nowMs;
+    if (timeoutMs !== undefined && streamCount > lightStreamsMax && !this.#isSkipped)
+      this.#lagMs = Math.max(0, Math.floor(nowMs + timeoutMs - this.deadlineMs));
+    if (this.#observer === undefined) this.#observe(handler.observer);
   }
 
   onClosed(closure: StreamClosure): void {
-    if (this.ended) return;
+    if (this.ended) return this.#config.timers.cancel(this);
     const status = closure.kind === "failed" ? { code: StatusCode.internal, message: closure.why } : cancelStatus;
     this.#finish(status.code);
     this.#reportCancelled(status);
@@ -361,18 +392,14 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   // --- MessageSink ---
 
   onMessage(message: Uint8Array, mayKeep = false): boolean {
-    const { handler, timeoutMs } = this.#request;
+    const { handler } = this.#request;
     if (handler.kind === "stream") {
       this.#observer?.received(message, this.#known);
       this.#receiver?.onMessage(message);
     } else if (!this.#requestSeen) {
       this.#requestSeen = true;
       this.#stream.owedSinceMs = -1;
-      const { nowMs, streamCount } = this.#config.connection;
-      this.arrivedMs = nowMs;
-      if (timeoutMs !== undefined && streamCount > lightStreamsMax)
-        this.#lagMs = Math.max(0, Math.floor(nowMs + timeoutMs - this.deadlineMs));
-      this.#observe(handler.observer);
+      this.#arrive();
       this.#observer?.received(message, this.#known);
       if (mayKeep) this.#unsharedRequest = message;
       handler.handle(this, message);
@@ -384,6 +411,8 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   // --- TimerEntry ---
 
   onDeadline(): void {
+    if (this.#lateStatus !== undefined)
+      this.#config.connection.sendHeaders(this.#stream, trailersOnlyBlock(this.#head, this.#lateStatus), true);
     if (this.ended) return;
     // Trailers that are queued after unread data would not reach the client.
     if (this.#stream.unsentBytes === 0) this.end(deadlineStatus);

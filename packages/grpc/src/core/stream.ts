@@ -69,6 +69,8 @@ export class Http2Stream {
   unreturnedBytes = 0;
   /** The stream's window is not given back for now. The connection's is, so other streams go on. */
   isWindowWithheld = false;
+  /** It has got the window that `ReceiveWindows.narrow` takes from every stream. */
+  isWindowRestored = false;
   /** Bytes of body that content-length still promises; −1 = it said nothing. */
   contentBytesLeft = -1;
   /** After an early response the server keeps reading the request, and does not reset the stream. */

@@ -81,7 +81,7 @@ export class Requests {
   /** For a write that is not decoded yet. Returns true if the member is overloaded, and will refuse it. */
   refusesEarly(requester: RequestContext): boolean {
     const { writes, scheduler } = this.#ports;
-    requester.isLetIn = !writes.refusesEarly(requester.flow ?? memberFlow, requester, scheduler.queues.reads);
+    requester.isLetIn ||= !writes.refusesEarly(requester.flow ?? memberFlow, requester, scheduler.queues.reads);
     return !requester.isLetIn;
   }
 

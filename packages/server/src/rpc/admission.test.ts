@@ -226,3 +226,25 @@ test("a stream whose handler has thrown gets nothing more", () => {
   receiver.onHalfClose();
   expect([count, call.status?.code]).toEqual([1, 13]);
 });
+
+const largePut = { key: Uint8Array.of(1), value: new Uint8Array(15_000) };
+const largeRange = { key: new Uint8Array(15_000) };
+
+test.each([
+  ["a put", true, kv.put, largePut],
+  [
+    "an update",
+    true,
+    kv.txn,
+    { compare: [{ key: largePut.key }], success: [{ request: { kind: "requestPut", value: largePut } }] },
+  ],
+  ["a transaction that reads", false, kv.txn, { success: [{ request: { kind: "requestRange", value: largeRange } }] }],
+  ["a range", false, kv.range, largeRange],
+])("the overload rule for writes judges %s by its beginning: %s", (_name, isJudged, method, request) => {
+  let judged = false;
+  member.requests.refusesEarly = () => (judged = true);
+  const handler = admitted(method.path, new Map([[method.path, { kind: "request", handle: () => {} }]]));
+  const call = Object.assign(new FakeCall(), { path: method.path });
+  handler.screen?.(call, messageBytes(method.request, request).subarray(0, 2000));
+  expect(judged).toBe(isJudged);
+});

@@ -9,6 +9,7 @@
 import { kv } from "@etcd-ts/api";
 import type { ByteBudget } from "@etcd-ts/grpc";
 import { type MethodHandler, type ServerCall, type ServiceTable, StatusCode, type StreamReceiver } from "@etcd-ts/grpc";
+import { beginsWithWrite } from "@etcd-ts/store";
 import type { Authentication } from "../auth/authentication.js";
 import type { Clock, Logger } from "../env.js";
 import type { Requests } from "../member/requests.js";
@@ -32,7 +33,7 @@ export interface AdmittingMember {
   readonly logger: Logger;
   readonly metrics: MemberMetrics;
   readonly authentication: Pick<Authentication, "callerOf" | "learn" | "permissions">;
-  readonly requests: Pick<Requests, "refusalTo">;
+  readonly requests: Pick<Requests, "refusalTo" | "refusesEarly">;
   /** It is 0n while no leader is known. */
   readonly leader: bigint;
   /** Whether the next leader is being elected right now, so that a request can wait for it. */
@@ -70,7 +71,9 @@ export class Admission {
   admit(services: readonly Handlers[]): ServiceTable {
     const table = new Map<string, MethodHandler>();
     for (const [path, handler] of services.flatMap((service) => [...service])) {
-      table.set(path, this.#guarded(handler, ruleOf(path)));
+      const guarded = this.#guarded(handler, ruleOf(path));
+      const mayWrite = guarded.kind === "request" && (path === kv.put.path || path === kv.txn.path);
+      table.set(path, mayWrite ? { ...guarded, screen: this.#screen } : guarded);
     }
     return countCalls(table, this.#member.metrics, () => this.#member.clock.now(), this.#listeners);
   }
@@ -80,6 +83,13 @@ export class Admission {
     const entries = services.flatMap((service) => [...service]);
     return new Map(entries.map(([path, handler]) => [path, this.#guarded(handler, undefined)]));
   }
+
+  /** An overloaded member refuses a large write before its client has sent it. */
+  readonly #screen = (call: ServerCall, beginning: Uint8Array): void => {
+    const context = new Context(call, this.#contexts);
+    const isWrite = call.path === kv.put.path || beginsWithWrite(beginning);
+    if (isWrite && context.identify()) this.#member.requests.refusesEarly(context);
+  };
 
   #guarded(handler: Handler, rule: Rule | undefined): MethodHandler {
     if (handler.kind === "request") {

@@ -35,7 +35,7 @@ export interface ResponseBudget {
 export class Context implements RequestContext {
   readonly call: ServerCall;
   isProposed = false;
-  isLetIn = false;
+  isLetIn: boolean;
   attempt: Attempt | undefined = undefined;
   readonly #member: ContextMember;
   readonly #credentials: Credentials;
@@ -46,6 +46,7 @@ export class Context implements RequestContext {
   /** `credentials` identify the caller. By default they are those of the call. */
   constructor(call: ServerCall, member: ContextMember, credentials: Credentials = call) {
     this.call = call;
+    this.isLetIn = call.isScreened === true;
     this.#member = member;
     this.#credentials = credentials;
   }

@@ -254,6 +254,7 @@ export const loads: Readonly<Record<string, Load>> = {
   "slow disk, 20 ms": slowDisk(20, 800, 500),
   "slow disk, 120 ms": slowDisk(120, 200, 500),
   "slow disk, 120 ms, small puts": slowDisk(120, 4000, 500, smallPut),
+  "slow disk, 120 ms, many puts": slowDisk(120, 600, 500),
   "slow disk, 600 ms": slowDisk(600, 200, 2000),
   "slow disk beside lists": slowDiskBesideLists,
   "saturated with small puts": saturated({ ...puts, callers: 1000 }, 0.5),

@@ -81,7 +81,11 @@ export class ModelMember {
         loop.spend(costs.call);
         handler(new CallContext(call), call, request);
       };
-      return [`/model/${kind}`, { kind: "request", handle }];
+      const screen = (call: ServerCall): void => {
+        loop.spend(costs.call);
+        this.#requests.refusesEarly(new CallContext(call));
+      };
+      return [`/model/${kind}`, { kind: "request", handle, screen }];
     });
     this.port = new ClientPort(loop, new Map(services));
   }
@@ -204,12 +208,14 @@ class CallContext implements RequestContext {
   readonly caller = caller;
   readonly hasRoom = true;
   readonly flow: string;
+  isLetIn: boolean;
   readonly arrivedMs: number;
   readonly startedMs: number | undefined;
   readonly timeoutMs: number | undefined;
 
   constructor(call: ServerCall) {
     this.call = call;
+    this.isLetIn = call.isScreened === true;
     this.flow = call.peer.commonName ?? "";
     this.arrivedMs = call.arrivedMs;
     this.startedMs = call.startedMs;

@@ -59,10 +59,10 @@ export function decodeTxnStart(bytes: Uint8Array): { readonly request: TxnReques
   return { request, isWhole: step.done === true };
 }
 
-/** Whether one of the first operations is a put or a delete. Nothing is decoded, and nested transactions are not opened. */
+/** Whether one of the first operations is a put or a delete. `bytes` may be cut short. Nested transactions are not opened. */
 export function beginsWithWrite(bytes: Uint8Array): boolean {
   for (let at = 0, fields = 0; fields < startUnits; fields++) {
-    const field = fieldAt(bytes, at);
+    const field = fieldAt(bytes, at, Number.POSITIVE_INFINITY);
     if (field === undefined) return false;
     const isOp = (bytes[at] === tags.success || bytes[at] === tags.failure) && field.end > field.start;
     if (isOp && (bytes[field.start] === tags.requestPut || bytes[field.start] === tags.requestDeleteRange)) return true;
@@ -134,7 +134,11 @@ function endOfRun(bytes: Uint8Array, start: number): number {
 }
 
 /** The content of a length-delimited field with a tag of one byte, as an encoder writes it; undefined for anything else. */
-function fieldAt(bytes: Uint8Array, at: number): { readonly start: number; readonly end: number } | undefined {
+function fieldAt(
+  bytes: Uint8Array,
+  at: number,
+  endMax: number = bytes.length,
+): { readonly start: number; readonly end: number } | undefined {
   if (((bytes[at] ?? 0) & 0x87) !== 2) return undefined;
   let length = 0;
   for (let i = 0; i < 4; i++) {
@@ -142,7 +146,7 @@ function fieldAt(bytes: Uint8Array, at: number): { readonly start: number; reado
     if (byte === undefined || (byte === 0 && i > 0)) return undefined;
     length |= (byte & 0x7f) << (7 * i);
     const start = at + 2 + i;
-    if (byte < 0x80) return start + length <= bytes.length ? { start, end: start + length } : undefined;
+    if (byte < 0x80) return start + length <= endMax ? { start, end: start + length } : undefined;
   }
   return undefined;
 }
