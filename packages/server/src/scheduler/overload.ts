@@ -12,7 +12,6 @@ import type { Cell } from "../metrics/labelled.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import type { LimitStatus, Refusal } from "../refusal.js";
 import { overload } from "./limits.js";
-import { Pauses } from "./pauses.js";
 
 /** What the rule needs of a call. */
 export interface TimedCall {
@@ -26,14 +25,6 @@ export interface TimedCall {
   refuse(refusal: Refusal, notBeforeMs?: number): void;
 }
 
-/** The calls that stay in a queue when one leaves it. */
-export interface OthersWaiting {
-  readonly all: number;
-  readonly ofFlow: number;
-  /** The other flows that they belong to. */
-  readonly flows: number;
-}
-
 /** To the client it is etcd's usual error. */
 const overloaded: LimitStatus = {
   code: errorSpecs.requestTooManyRequests.code,
@@ -41,26 +32,24 @@ const overloaded: LimitStatus = {
   limit: "overload",
 };
 
-/** V8 stores this as a fraction. A field that began as an integer would make it discard optimised code when an overload begins. */
-const zero = -0;
-
 export class Overload {
   readonly #kind: OverloadKind;
   readonly #metrics: QueueMetrics | undefined;
   readonly #refusals: Cell | undefined;
-  readonly #pauses = new Pauses();
+  /** The longest time without a served call that waiting calls may still have felt. */
+  readonly #stall = { ms: 0, untilMs: 0 };
   /** The time after which calls have lately failed. It is 0 while there is no overload. */
-  #missedMs = zero;
+  #missedMs = 0;
   /** When the overload ends, unless another call fails or `#surplus` is positive. */
-  #untilMs = zero;
+  #untilMs = 0;
   /** The calls that were refused since `#untilMs` was set, less those that were served. */
-  #surplus = zero;
+  #surplus = 0;
   /** The shares of admission that late calls have collected. One is admitted whenever they add up to 1. */
-  #admissions = zero;
+  #admissions = 0;
   /** The first of the calls that have lately failed outside an overload. */
   #firstMiss: { readonly startedMs: number; readonly timeoutMs: number } | undefined;
   /** The calls that were served since a time. The older half is forgotten whenever they span a whole deadline. */
-  readonly #recent = { count: zero, sinceMs: zero, untilMs: zero };
+  readonly #recent = { count: 0, sinceMs: 0, untilMs: 0 };
 
   constructor(kind: OverloadKind, metrics?: QueueMetrics) {
     this.#kind = kind;
@@ -112,18 +101,17 @@ export class Overload {
     return true;
   }
 
-  /** To be called when a call leaves its queue. Returns false if it has ended, or is refused now. */
-  begins(call: TimedCall, queuedMs: number, nowMs: number, others: OthersWaiting): boolean {
-    const elapsedMs = nowMs - startOf(call);
-    const waitedMs = nowMs - queuedMs + call.arrivedMs - startOf(call);
-    // A call that has lost its time elsewhere, as in an election, says nothing about this queue.
-    if (call.ended && waitedMs >= elapsedMs * overload.blamedShare) this.missed(call, nowMs);
-    if (call.ended) return false;
-    // Nothing could be served instead of the last call.
-    if (others.all === 0 || !this.#covers(call, nowMs) || isLight(others)) return true;
-    // A flow's only call has delayed nobody, so only this queue counts for it.
+  /** For a call that leaves its queue, of whose wait `waitedMs` count. Returns false if it has ended, or is refused now. */
+  begins(call: TimedCall, queuedMs: number, nowMs: number, waitedMs: number): boolean {
+    if (call.ended) {
+      // A call that has lost its time elsewhere, as in an election, says nothing about this queue.
+      const blamedMs = nowMs - queuedMs + call.arrivedMs - startOf(call);
+      if (blamedMs >= (nowMs - startOf(call)) * overload.blamedShare) this.missed(call, nowMs);
+      return false;
+    }
+    if (this.#missedMs === 0) return true;
     const { timeoutMs = 0 } = call;
-    if (nowMs - (others.ofFlow > 0 ? call.arrivedMs : queuedMs) <= waitMsMax(call, timeoutMs)) return true;
+    if (!this.#covers(call, nowMs) || waitedMs <= waitMsMax(call, timeoutMs)) return true;
     this.#refuse(call, timeoutMs, nowMs);
     return false;
   }
@@ -131,8 +119,12 @@ export class Overload {
   /** A call has been served. */
   served(nowMs: number): void {
     this.#surplus--;
-    this.#pauses.progressed(nowMs);
     const recent = this.#recent;
+    const stall = this.#stall;
+    if (nowMs - recent.untilMs >= stall.ms || nowMs - stall.untilMs > stall.ms / overload.stalledShare) {
+      stall.ms = nowMs - recent.untilMs;
+      stall.untilMs = nowMs;
+    }
     const spanMs = Math.max(this.#missedMs, overload.rateSpanMsMin);
     if (nowMs - recent.sinceMs > spanMs) {
       recent.count *= spanMs / 2 / (nowMs - recent.sinceMs);
@@ -155,7 +147,8 @@ export class Overload {
     // A cancellation says nothing about the calls that wait until their deadline.
     if (timeoutMs === undefined || nowMs - startedMs < timeoutMs * overload.sameDeadline) return;
     // The backlog of a stall may clear by itself, and refusals would then only add to its failures. Later calls show whether it does.
-    if (this.pausedShare(call, nowMs) < overload.stalledShare) this.#countMiss(startedMs, timeoutMs, nowMs);
+    const stallMs = Math.max(nowMs - this.#recent.untilMs, this.#stall.untilMs > startedMs ? this.#stall.ms : 0);
+    if (stallMs < (nowMs - startedMs) * overload.stalledShare) this.#countMiss(startedMs, timeoutMs, nowMs);
   }
 
   #countMiss(startedMs: number, timeoutMs: number, nowMs: number): void {
@@ -176,12 +169,6 @@ export class Overload {
       return false;
     }
     return startedMs - first.startedMs >= timeoutMs * overload.waitShare;
-  }
-
-  /** The longest time without a served call that overlaps the call's life, as a share of that life. It may exceed 1. */
-  pausedShare(call: TimedCall, nowMs: number): number {
-    const startedMs = startOf(call);
-    return nowMs <= startedMs ? 1 : this.#pauses.longestMs(startedMs, nowMs) / (nowMs - startedMs);
   }
 
   #covers({ timeoutMs }: TimedCall, nowMs: number): boolean {
@@ -210,11 +197,6 @@ export class Overload {
     this.#untilMs = nowMs + this.#missedMs;
     this.#surplus = 0;
   }
-}
-
-/** A flow with far fewer calls than the others has waited because the queue stood still. Serving it costs them little. */
-function isLight({ all, ofFlow, flows }: OthersWaiting): boolean {
-  return flows > 0 && (ofFlow + 1) * overload.lightFactor <= (all - ofFlow) / flows;
 }
 
 /** A share of the time that the call had left when it was read. */
