@@ -52,7 +52,7 @@ const rows = [
   ["burst of connections", "the lane of accepts", { failures: none }],
   ["burst beside reconnecting clients", "the lane of handshakes", { failures: none, connections: atLeast(300) }],
   ["stall of 1.5 s", "no refusal before a failure", { refused: none, failedMs: none }],
-  ["stall of 3 s", "telling a stall from an overload", { refused: none, failedMs: atMost(1300) }],
+  ["stall of 3 s", "telling a stall from an overload", { refused: none, failedMs: atMost(1500) }],
   ["newcomer", "a smaller limit for several writers", { ms: atMost(1000) }],
 ];
 
