@@ -310,24 +310,22 @@ test("a write without a token that follows the end of authentication closely is 
   expect((await put()).header.revision).toBe(first.header.revision);
 });
 
-test("the write that fills the database is applied, so its error does not say that nothing was done", async () => {
+test("a write that fails because the database is full is not stored", async () => {
   const small = await Cluster.start({ kinds: ["ours"], flags: ["--quota-backend-bytes=4000000"] });
   onTestFinished(() => small.close());
   const client = clientOf(small.endpoints[0]!);
-  const outcomes = new Map<string, string>();
+  const refused = [];
   // With several writers, one passes the quota when it arrives and exceeds it when it is applied.
   const fill = async (writer: number) => {
     for (let count = 0, isFull = false; !isFull; count++) {
       const key = `full/${writer}/${count}`;
       await client.kv.put(key, new Uint8Array(50_000)).catch((error) => {
         expect(error.reason).toBe("noSpace");
-        outcomes.set(key, error.outcome);
+        refused.push(key);
         isFull = true;
       });
     }
   };
   await Promise.all(Array.from({ length: 16 }, (_, writer) => fill(writer)));
-  for (const [key, outcome] of outcomes) {
-    if ((await versionOf(client, key)) > 0) expect(outcome).toBe("unknown");
-  }
+  for (const key of refused) expect(await versionOf(client, key)).toBe(0);
 });

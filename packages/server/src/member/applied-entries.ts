@@ -43,9 +43,9 @@ export class AppliedEntries {
       const isAwaited = outcome.kind === "compaction" ? outcome.physical : hasCompletion(outcome);
       this.#ports.background.compact(isAwaited);
     }
-    const isOverQuota = outcome.kind === "refused" && outcome.reason === "noSpace";
-    if (isOverQuota && this.#needsAlarm(id)) this.#settleAfterAlarm(id, outcome);
-    else this.#ports.consensus.settle(id, outcome);
+    const isOverQuota = this.#parts.machine.hasExceededQuota && outcome.kind !== "refused";
+    if (isOverQuota && this.#needsAlarm(id)) this.#raiseAlarm();
+    this.#ports.consensus.settle(id, outcome);
   }
 
   #needsAlarm(id: bigint): boolean {
@@ -56,13 +56,10 @@ export class AppliedEntries {
     );
   }
 
-  /** This is a separate method so that `applied` does not allocate the closure's context for every entry. */
-  #settleAfterAlarm(id: bigint, outcome: Outcome): void {
-    // The write may be another member's, and then no refusal is logged here.
-    if (!this.#ports.ownRequests.isRaisingNoSpace) {
-      this.#parts.logger.log("warn", "message exceeded backend quota; raising alarm");
-    }
-    this.#ports.ownRequests.raiseNoSpace(() => this.#ports.consensus.settle(id, outcome));
+  #raiseAlarm(): void {
+    if (this.#ports.ownRequests.isRaisingNoSpace) return;
+    this.#parts.logger.log("warn", "message exceeded backend quota; raising alarm");
+    this.#ports.ownRequests.raiseNoSpace(() => {});
   }
 }
 

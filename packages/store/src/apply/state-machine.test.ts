@@ -325,16 +325,19 @@ describe("alarms", () => {
     expect(store.keys("a")).toBe("a count 1");
   });
 
-  test("beyond the quota a write takes effect and answers that there is no space", () => {
+  test("beyond the quota a write takes effect and succeeds, and the excess is noted", () => {
     const store = new StoreFixture({ quotaBytes: 2000 });
     expect(store.put("a", "x".repeat(1000))).toBe(2);
     store.backend.commit();
-    expect(store.put("b", "x".repeat(1000))).toBe("noSpace");
-    expect(store.mvcc.currentRevision()).toBe(3);
+    expect(store.machine.hasExceededQuota).toBe(false);
+    expect(store.put("b", "x".repeat(1000))).toBe(3);
+    expect(store.machine.hasExceededQuota).toBe(true);
     expect(store.keys("b")).toBe("b count 1");
-    expect(store.txn({ success: [put("c", { value: new Uint8Array(1000) })] })).toBe("noSpace");
+    expect(store.txn({ success: [put("c", { value: new Uint8Array(1000) })] })).toMatchObject({ succeeded: true });
+    expect(store.machine.hasExceededQuota).toBe(true);
     expect(store.keys("c")).toBe("c count 1");
     expect(store.deleteRange("a").deleted).toBe(1);
+    expect(store.machine.hasExceededQuota).toBe(false);
     expect(store.put("d", "1")).toBe(6);
   });
 });

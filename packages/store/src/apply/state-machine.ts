@@ -123,6 +123,7 @@ export class StateMachine {
   #running: Running | undefined;
   /** The transaction of the entry under way, once it has written. */
   #txn: WriteTxn | undefined;
+  #fitsQuota = true;
 
   constructor(options: StateMachineOptions) {
     this.#backend = options.backend;
@@ -154,6 +155,14 @@ export class StateMachine {
   /** Kind of the request applied last or under way; undefined when it had none. */
   get requestField(): InternalField | undefined {
     return this.#span.field;
+  }
+
+  /**
+   * Whether the entry applied last did not fit this member's quota. It takes effect all the same, as on the members where
+   * it fits, and the alarm is due. etcd reports such a write as failed.
+   */
+  get hasExceededQuota(): boolean {
+    return !this.#fitsQuota;
   }
 
   /** Id of the request applied last or under way; 0n when it had none. */
@@ -193,6 +202,7 @@ export class StateMachine {
     this.#budget.left = budget;
     this.#span.id = 0n;
     this.#span.field = undefined;
+    this.#fitsQuota = true;
     const { data = emptyBytes } = entry;
     if (!options.shouldApply) return data.length === 0 ? empty : skipped;
     assert(entry.index > this.#applied.index, "entries are applied in order, each once");
@@ -346,11 +356,10 @@ export class StateMachine {
     const key = latin1FromBytes(data, keyStart, keyEnd);
     const reason = this.#auth.refusePut(this.#span, key, put, this.#leases);
     if (reason !== undefined) return this.#refuse(reason);
-    const allowed = this.#quota.allows(this.#backend, costOfKeyValue(keyEnd - keyStart, valueEnd - valueStart));
+    this.#fitsQuota = this.#quota.allows(this.#backend, costOfKeyValue(keyEnd - keyStart, valueEnd - valueStart));
     const refused = mayBeRefused(put) ? refusePut(this.#mvcc.view(), this.#leases, key, put) : undefined;
     if (refused !== undefined) return this.#refuse(refused);
-    const result = executePut(this.#begin(), key, data.subarray(valueStart, valueEnd), put, this.#budget);
-    return allowed ? result : this.#refuse("noSpace");
+    return executePut(this.#begin(), key, data.subarray(valueStart, valueEnd), put, this.#budget);
   }
 
   *#rangeTask(data: Uint8Array, start: number, end: number): Task<Outcome> {
@@ -388,7 +397,7 @@ export class StateMachine {
     const cost = costOfTxn(request);
     if (cost > 0 && this.#alarms.has(AlarmType.NOSPACE)) return this.#refuse("noSpace");
     if (denied !== undefined) return this.#refuse(denied);
-    const allowed = this.#quota.allows(this.#backend, cost);
+    this.#fitsQuota = this.#quota.allows(this.#backend, cost);
     const ports = {
       before: this.#mvcc.view(),
       leases: this.#leases,
@@ -399,16 +408,15 @@ export class StateMachine {
       counts: this.#mvcc.counts,
     };
     const result = runSmallTxn(request, ports);
-    return result === undefined ? this.#txnTask(request, ports, allowed) : this.#txnOutcome(result, allowed);
+    return result === undefined ? this.#txnTask(request, ports) : this.#txnOutcome(result);
   }
 
-  *#txnTask(request: TxnRequest, ports: TxnPorts, allowed: boolean): Task<Outcome> {
-    return this.#txnOutcome(yield* txnTask(request, ports), allowed);
+  *#txnTask(request: TxnRequest, ports: TxnPorts): Task<Outcome> {
+    return this.#txnOutcome(yield* txnTask(request, ports));
   }
 
-  #txnOutcome(result: TxnResult | Refused, allowed: boolean): Outcome {
-    if (result.kind === "refused") return this.#refuse(result.reason);
-    return allowed ? result : this.#refuse("noSpace");
+  #txnOutcome(result: TxnResult | Refused): Outcome {
+    return result.kind === "refused" ? this.#refuse(result.reason) : result;
   }
 
   #compaction(data: Uint8Array, start: number, end: number): Outcome {
@@ -426,10 +434,9 @@ export class StateMachine {
   #leaseGrant(data: Uint8Array, start: number, end: number, nowMs: number): Outcome {
     const request = decodeLeaseGrantRequest(data, start, end);
     if (this.#alarms.has(AlarmType.NOSPACE)) return this.#refuse("noSpace");
-    const allowed = this.#quota.allows(this.#backend, costOfLeaseGrant(request));
+    this.#fitsQuota = this.#quota.allows(this.#backend, costOfLeaseGrant(request));
     const granted = this.#leases.grant(request.id, request.ttl, nowMs);
     if (granted.kind === "refused") return this.#refuse(granted.reason);
-    if (!allowed) return this.#refuse("noSpace");
     return { kind: "leaseGrant", revision: this.#mvcc.currentRevision(), id: granted.id, ttl: granted.ttl };
   }
 
