@@ -18,11 +18,18 @@ If the command is interrupted, run it again. With authentication it needs the ro
   group: groups.maintenance,
   flags: [
     { name: "lost", type: "strings", default: "", help: "names or IDs of all members that are lost for good" },
+    {
+      name: "stopped",
+      type: "strings",
+      default: "",
+      help: "lost members that are stopped, although something responds at their peer URLs",
+    },
     flag("apply", "carry the plan out"),
   ],
   run: async (context) => {
     if (context.args.length > 0) throw badArguments("recover command accepts no arguments");
-    const lost = context.flags.strings("lost").flatMap((word) => word.trim() || []);
+    const namesIn = (name: string): string[] => context.flags.strings(name).flatMap((word) => word.trim() || []);
+    const lost = namesIn("lost");
     const connected = await context.connect();
     const { printer, timed } = connected;
     if (timed.timeoutMs <= 0) throw badArguments("--command-timeout must be positive");
@@ -31,6 +38,10 @@ If the command is interrupted, run it again. With authentication it needs the ro
     }
     const { Recovery } = await import("../recover/recovery.js");
     const recovery = new Recovery(context.io, { ...connected, timed: { timeoutMs: Math.ceil(timed.timeoutMs) } });
-    await recovery.run({ lost: lost.length > 0 ? lost : undefined, applies: context.flags.bool("apply") });
+    await recovery.run({
+      lost: lost.length > 0 ? lost : undefined,
+      stopped: namesIn("stopped"),
+      applies: context.flags.bool("apply"),
+    });
   },
 };

@@ -25,7 +25,7 @@ async function listen(respond) {
 }
 
 /** The plan or the refusal for the loss of m2, m3 and m4, of which m2 has the peer URL. */
-async function planWith(peerUrl, survivors = [], applies = false, code = undefined) {
+async function planWith(peerUrl, survivors = [], applies = false, code = undefined, stopped = []) {
   const member = (id, probe, peerUrls = []) => ({ id, name: `m${id}`, peerUrls, clientUrls: [], probe });
   const failed = { kind: "failed", error: "" };
   const members = [
@@ -41,7 +41,7 @@ async function planWith(peerUrl, survivors = [], applies = false, code = undefin
   const out = (line) => {
     text += line;
   };
-  await new Recovery({ out }, connected).run({ lost: ["m2", "m3", "m4"], applies }).catch(out);
+  await new Recovery({ out }, connected).run({ lost: ["m2", "m3", "m4"], stopped, applies }).catch(out);
   return text;
 }
 
@@ -50,22 +50,22 @@ const goEtcd =
   ({ url }) =>
     url === "/members" ? [200, [{ id: 2, clientURLs }], { "x-etcd-cluster-id": clusterId }] : [404, ""];
 const refusal = /^ExitError: m2 is named as lost, but responds with data/;
-const warning = /^Plan:.*Warning: m2 may still run, because something responds at its peer URL http.*--apply/s;
-const plain = /^Plan:(?!.*Warning)/s;
+const doubt = /^Plan:(?!.*--apply).*ExitError: m2 may still run, because something responds at its peer URL http/s;
+const plain = /^Plan:(?!.*(Warning|ExitError))/s;
 
 test.each([
   ["the member", () => [200, viewOf("2")], refusal],
   ["the member on Go etcd", goEtcd("a", ["http://c2"]), refusal],
-  ["Go etcd that may be a survivor", goEtcd("a", ["http://c2"]), warning, [{ kind: "responded" }]],
-  ["Go etcd without data", goEtcd("a"), warning],
-  ["Go etcd of another cluster", goEtcd("b", ["http://c2"]), warning],
-  ["the member without its data", () => [200, viewOf("2", { term: 1 })], warning],
+  ["Go etcd that may be a survivor", goEtcd("a", ["http://c2"]), doubt, [{ kind: "responded" }]],
+  ["Go etcd without data", goEtcd("a"), doubt],
+  ["Go etcd of another cluster", goEtcd("b", ["http://c2"]), doubt],
+  ["the member without its data", () => [200, viewOf("2", { term: 1 })], doubt],
   ["a member that waits to join", () => [503, "", { [absenceHeader]: "waiting-to-join" }], plain],
-  ["the same id in another cluster", () => [200, viewOf("2", { clusterId: "11" })], warning],
-  ["a proxy to the survivor", () => [200, viewOf("1")], warning],
-  ["a proxy to nothing", () => [502, ""], warning],
-  ["a web server", () => [200, "<html>"], warning],
-  ["a port that closes the connection", () => undefined, warning],
+  ["the same id in another cluster", () => [200, viewOf("2", { clusterId: "11" })], doubt],
+  ["a proxy to the survivor", () => [200, viewOf("1")], plain],
+  ["a proxy to nothing", () => [502, ""], doubt],
+  ["a web server", () => [200, "<html>"], doubt],
+  ["a port that closes the connection", () => undefined, doubt],
 ])("the peer URL of a lost member leads to %s", async (_, respond, expected, survivors = []) => {
   const credentials = [];
   const { url } = await listen((request) => {
@@ -91,7 +91,13 @@ test("a TLS server that refuses the operator's certificate stops the recovery, u
   const url = `https://127.0.0.1:${server.address().port}`;
   expect(await planWith(url, [], true, "waiting-to-join")).toMatch(/^Plan:(?!.*peer URL).*m1 has not confirmed/s);
   const text = await planWith(url, [], true);
-  expect(text).toMatch(/^Plan:.*a TLS server still runs at the peer URL of m2, so nothing was changed/s);
-  // The plan alone does not advise a command that would be refused.
-  expect(await planWith(url)).toMatch(/^Plan:(?!.*--apply).*a TLS server still runs at the peer URL of m2/s);
+  expect(text).toMatch(doubt);
+});
+
+test("a port that may be the member's stops --apply, until that member is named in --stopped", async () => {
+  const { url } = await listen(() => undefined);
+  expect(await planWith(url, [], true)).toMatch(doubt);
+  expect(await planWith(url, [], true, undefined, ["m3"])).toMatch(doubt);
+  expect(await planWith(url, [], false, undefined, ["m2"])).toContain("--stopped=m2 --apply");
+  expect(await planWith(url, [], true, undefined, ["m2"])).toMatch(/^Plan:(?!.*peer URL).*m1 has not confirmed/s);
 });

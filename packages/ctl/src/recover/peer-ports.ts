@@ -23,12 +23,10 @@ import { goAlertText } from "../unreachable.js";
 export type PeerPort = { readonly member: ReportedMember; readonly url: string } & Finding;
 
 type Finding =
-  /** Nothing responds, or a process that says that it has no data. */
+  /** Nothing responds, or a process that says that it has no data or is another member. */
   | { readonly kind: "absent" }
   /** The member has responded, with data of this cluster. */
   | { readonly kind: "member"; readonly probe: Probe }
-  /** A TLS server has refused the operator's certificate, as a running member would. */
-  | { readonly kind: "refuses-certificate"; readonly reason: string }
   /** Something has responded that may or may not be the member. */
   | { readonly kind: "doubtful"; readonly reason: string };
 
@@ -64,7 +62,7 @@ async function identify(
   const isOfCluster =
     view?.clusterId === clusterId || list?.headers["x-etcd-cluster-id"] === BigInt(clusterId).toString(16);
   if (!isOfCluster) return doubtful("it does not name this cluster");
-  if (view !== undefined && view.id !== id) return doubtful("it is another member");
+  if (view !== undefined && view.id !== id) return absent;
   // A member that starts again without its data has the same ids. It has neither a later term nor client URLs.
   const hasData = view === undefined ? list?.text.includes('"clientURLs":["') : view.term > 1;
   if (!hasData) return doubtful("it seems to have no data");
@@ -79,8 +77,7 @@ function findingIn(error: NodeJS.ErrnoException): Finding {
   if (error instanceof SyntaxError || error instanceof TypeError)
     return doubtful("its response is not that of a member");
   const text = textOf(error).trim();
-  const alert = goAlertText(text);
-  return alert === undefined ? doubtful(text) : { kind: "refuses-certificate", reason: alert };
+  return doubtful(goAlertText(text) ?? text);
 }
 
 function doubtful(reason: string): Finding {

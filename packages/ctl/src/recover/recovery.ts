@@ -15,10 +15,20 @@ import { badArguments, ExitCode, ExitError } from "@etcd-ts/cli";
 import type { Connected, Context } from "../context.js";
 import { callRoute } from "./route.js";
 import { type Surveyed, type SurveyedCluster, surveyForRecovery } from "./survey.js";
-import { applyAdvice, avoidableLoss, planText, resultText, silenceText, toleranceText } from "./texts.js";
+import {
+  applyAdvice,
+  avoidableLoss,
+  planText,
+  resultText,
+  silenceText,
+  toleranceText,
+  unconfirmedStops,
+} from "./texts.js";
 
 export interface RecoveryOptions {
   readonly lost: readonly string[] | undefined;
+  /** The members that the operator knows to be stopped, although something responds at their peer URLs. */
+  readonly stopped?: readonly string[];
   readonly applies: boolean;
 }
 
@@ -39,7 +49,7 @@ export class Recovery {
     this.#connected = connected;
   }
 
-  async run({ lost, applies }: RecoveryOptions): Promise<void> {
+  async run({ lost, stopped = [], applies }: RecoveryOptions): Promise<void> {
     const { endpoint, survey, plan, peerPorts } = await this.#plan(lost);
     if (plan.kind === "refused") {
       if (plan.code !== "quorum" || !isResumed(survey, lost)) throw new ExitError(ExitCode.error, plan.reason);
@@ -50,16 +60,10 @@ export class Recovery {
       const voterCount = survey.report.members.filter(({ isLearner }) => !isLearner).length;
       return this.#io.out(`The cluster has been recovered.\n${rest}${toleranceText(voterCount)}\n`);
     }
-    this.#io.out(planText(plan, survey, peerPorts));
-    const running = peerPorts.filter(({ kind }) => kind === "refuses-certificate").map(({ member }) => member);
-    if (running.length > 0) {
-      const reason = `a TLS server still runs at the peer URL of ${[...new Set(running)].map(labelOf).join(", ")}`;
-      const advice = "check the certificates and the network, and stop only a member that you mean to give up";
-      throw new ExitError(ExitCode.error, `${reason}, so nothing was changed; ${advice}`);
-    }
-    const loss = avoidableLoss(plan);
-    if (loss !== undefined) throw new ExitError(ExitCode.error, loss);
-    if (!applies) return this.#io.out(applyAdvice(plan, survey));
+    this.#io.out(planText(plan, survey));
+    const refusal = unconfirmedStops(peerPorts, stopped) ?? avoidableLoss(plan);
+    if (refusal !== undefined) throw new ExitError(ExitCode.error, refusal);
+    if (!applies) return this.#io.out(applyAdvice(plan, survey, stopped));
     if (lost === undefined) throw badArguments("--apply needs --lost, with the names or IDs of the lost members");
     const revision = await this.#apply(endpoint, plan, lost);
     const source = labelOf(plan.source);

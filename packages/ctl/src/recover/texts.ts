@@ -4,6 +4,7 @@ import {
   type ClusterReport,
   formatId,
   hasAutoMembership,
+  isNamedBy,
   labelOf,
   lostFlag,
   quorumOf,
@@ -16,7 +17,7 @@ import {
 } from "@etcd-ts/api";
 import type { PeerPort } from "./peer-ports.js";
 
-export function planText(plan: RecoveryPlan, survey: RecoverySurvey, peerPorts: readonly PeerPort[] = []): string {
+export function planText(plan: RecoveryPlan, survey: RecoverySurvey): string {
   const { source, lost, kept, dropped } = plan;
   const members = [
     line(source, `is the source, and will lead${source.isLearner ? ". It becomes a voter, and stays one" : ""}`),
@@ -27,7 +28,7 @@ export function planText(plan: RecoveryPlan, survey: RecoverySurvey, peerPorts: 
     ...lost.map((each) => line(each, "is lost, and is removed")),
   ];
   const { revision = 0, appliedIndex = 0, log } = source.probe.view ?? {};
-  const warnings = [...warningsOf(plan, survey, revision), ...peerPorts.flatMap(portWarnings)];
+  const warnings = warningsOf(plan, survey, revision);
   const effects = [
     `${keptText(source)} ${lossText(plan, (log?.lastIndex ?? 0) - appliedIndex)}`,
     "The revision jumps ahead and all history is compacted, so clients that watch have to read again.",
@@ -70,10 +71,16 @@ function line(member: ReportedMember, fate: string): string {
   return `  ${name === "" ? "" : `${name} `}(${roleOf(member)} ${formatId(id)} at ${peerUrls.join(", ")}) ${fate}.`;
 }
 
-function portWarnings(port: PeerPort): readonly string[] {
-  if (port.kind === "absent" || port.kind === "member") return [];
-  const found = `${labelOf(port.member)} may still run, because something responds at its peer URL ${port.url}`;
-  return [`${found} (${port.reason}). Check on that machine that the member is stopped.`];
+/** The refusal while a lost member may still run, unless the operator has said in `stopped` that it does not. */
+export function unconfirmedStops(ports: readonly PeerPort[], stopped: readonly string[]): string | undefined {
+  const findings = ports.flatMap((port) =>
+    port.kind === "doubtful" && !stopped.some((word) => isNamedBy(word, port.member))
+      ? `${labelOf(port.member)} may still run, because something responds at its peer URL ${port.url} (${port.reason})`
+      : [],
+  );
+  if (findings.length === 0) return undefined;
+  const advice = "check the certificates and the network; if you have seen on its machine that a member is stopped";
+  return `${findings.join("; ")}, so nothing was changed; ${advice}, name it in --stopped`;
 }
 
 function warningsOf(plan: RecoveryPlan, survey: RecoverySurvey, keptRevision: number): readonly string[] {
@@ -136,8 +143,13 @@ export function avoidableLoss({ source, kept, dropped, mayHoldMore }: RecoveryPl
   );
 }
 
-export function applyAdvice({ lost }: RecoveryPlan, { report }: RecoverySurvey): string {
-  return `\nNothing was changed. To carry the plan out, add: ${lostFlag(report, lost)} --apply\n`;
+export function applyAdvice(
+  { lost }: RecoveryPlan,
+  { report }: RecoverySurvey,
+  stopped: readonly string[] = [],
+): string {
+  const stoppedFlag = stopped.length === 0 ? "" : ` --stopped=${shellWord(stopped.join())}`;
+  return `\nNothing was changed. To carry the plan out, add: ${lostFlag(report, lost)}${stoppedFlag} --apply\n`;
 }
 
 /** `cause` is empty, or the last error in parentheses. */
