@@ -118,6 +118,32 @@ test("report-only refuses nothing, an invalid rule is ignored, and a stranger le
   await expect(alice.maintenance.top()).rejects.toMatchObject(denied);
 });
 
+test("only root changes a rule, whatever keys another user may write", async () => {
+  await root.quota.set("kept", { user: "alice", leases: 1000 });
+  await ctl("role", "grant-permission", "a", "readwrite", "_", "`");
+  const key = "__etcd-ts/quotas/kept";
+  const post = async (path, body) => {
+    const { token } = await root.auth.authenticate("alice", "pw");
+    const options = { method: "POST", headers: { authorization: token }, body: JSON.stringify(body) };
+    return (await fetch(`http://${member.endpoint}/v3/kv/${path}`, options)).status;
+  };
+  const range = (from, to) => ({ key: btoa(from), range_end: btoa(to) });
+  const nested = { request_txn: { failure: [{ request_delete_range: { key: btoa(key) } }] } };
+  const large = { request_put: { key: btoa("_large"), value: btoa("x".repeat(20_000)) } };
+  expect([
+    await post("put", { key: btoa(key) }),
+    await post("deleterange", range("_", "`")),
+    await post("txn", { success: [nested] }),
+    await post("txn", { success: [large, nested] }),
+  ]).toEqual([403, 403, 403, 403]);
+  expect([
+    await post("txn", { success: [large] }),
+    await post("deleterange", range("_", "__etcd-ts/quotas/")),
+    await post("deleterange", range("__etcd-ts/quotas0", "`")),
+  ]).toEqual([200, 200, 200]);
+  expect(await root.quota.delete("kept")).toBe(true);
+});
+
 test("a rule for a user who does not exist is set, with a warning", async () => {
   const warningFor = async (user) => (await runCtl("quota", "set", "typo", `--for-user=${user}`, "--leases=1")).error;
   expect(await warningFor("alice")).toBe("");

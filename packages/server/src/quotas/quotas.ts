@@ -70,6 +70,10 @@ export class Quotas {
       this.#nextCheckMs = nowMs + ruleCheckIntervalMs;
       this.#refresh();
     }
+    return this.hasRules;
+  }
+
+  get hasRules(): boolean {
     return this.#rules.size > 0;
   }
 
@@ -198,6 +202,10 @@ export class Quotas {
     const before = this.#rules;
     const leasesBefore = this.#leases;
     this.#rules = new Map(stored.map((each) => [each, before.has(each) ? before.get(each) : this.#quotaOf(each)]));
+    // A deletion of all keys takes the rules with it, which nobody may have meant.
+    const names = new Set(stored.map(({ name }) => name));
+    const removed = [...before.keys()].map(({ name }) => name).filter((name) => !names.has(name));
+    if (removed.length > 0) this.#member.logger.log("info", "quota rules were deleted", { quotas: removed });
     this.#byPrefix = new Map();
     this.#byUser = new Map();
     this.#leases = new Map();

@@ -2,6 +2,8 @@
 
 import {
   decodeUtf8,
+  latin1FromBytes,
+  latin1Range,
   type QuotaRule,
   quotaKeyPrefix,
   quotaNameError,
@@ -9,12 +11,30 @@ import {
   quotaRuleError,
   quotaRulesMax,
 } from "@etcd-ts/api";
+import type { RequestOp } from "@etcd-ts/api/etcdserverpb";
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
-import { Budget, type Mvcc, runToEnd } from "@etcd-ts/store";
+import { Budget, type Mvcc, runToEnd, type Task } from "@etcd-ts/store";
 
 export type StoredRule = { readonly name: string } & ({ readonly rule: QuotaRule } | { readonly error: string });
 
 const interval = { lo: quotaKeyPrefix, hi: `${quotaKeyPrefix.slice(0, -1)}0`, point: false };
+
+/** Whether any branch of these operations puts or deletes the key of a rule. */
+export function* writesRules(ops: readonly RequestOp[], budget: Budget): Task<boolean> {
+  for (const { request } of ops) {
+    if (--budget.left <= 0) yield;
+    if (request?.kind === "requestPut") {
+      if (latin1FromBytes(request.value.key).startsWith(quotaKeyPrefix)) return true;
+    } else if (request?.kind === "requestDeleteRange") {
+      const { lo, hi } = latin1Range(latin1FromBytes(request.value.key), latin1FromBytes(request.value.rangeEnd));
+      if (lo < interval.hi && (hi === undefined || hi > interval.lo)) return true;
+    } else if (request?.kind === "requestTxn") {
+      if ((yield* writesRules(request.value.success, budget)) || (yield* writesRules(request.value.failure, budget)))
+        return true;
+    }
+  }
+  return false;
+}
 
 export class RuleTable {
   readonly #mvcc: Pick<Mvcc, "currentRevision" | "view">;

@@ -1,12 +1,13 @@
 /** Puts the checks of quotas and rate limits in front of the handlers that they concern. */
 
-import { election, kv, latin1FromBytes, lease, lock, messageBytes, quotaKeyPrefix } from "@etcd-ts/api";
+import { election, kv, lease, lock, messageBytes } from "@etcd-ts/api";
 import type { RequestOp, TxnRequest } from "@etcd-ts/api/etcdserverpb";
 import type { ServerCall } from "@etcd-ts/grpc";
 import { Budget, noLeaseKeys, runToEnd, smallTxnBytesMax, type Task } from "@etcd-ts/store";
 import type { Member } from "../member/member.js";
 import type { CallListener, CallRecord } from "../observability/telemetry/call-listeners.js";
 import type { Quotas } from "../quotas/quotas.js";
+import { writesRules } from "../quotas/rule-table.js";
 import type { UserQuota } from "../quotas/user-quota.js";
 import type { Refusal } from "../refusal.js";
 import type { Context } from "./context.js";
@@ -50,6 +51,9 @@ export class QuotaChecks implements CallListener {
 
   /** The check of a transaction that is too large to be decoded in front of its handler. */
   *largeTxnRefusal(context: Context, value: TxnRequest, budget: Budget): Task<Refusal | undefined> {
+    const op = { request: { kind: "requestTxn", value } } as const;
+    const forbidden = this.#quotas.hasRules ? this.#member.requests.refusalTo(context, "root") : undefined;
+    if (forbidden !== undefined && (yield* writesRules([op], budget))) return forbidden;
     if (!this.#quotas.limitsPrefixes) return undefined;
     const { auth, requests } = this.#member;
     const { caller } = context;
@@ -57,7 +61,7 @@ export class QuotaChecks implements CallListener {
       caller === undefined
         ? requests.refusalTo(context, "user")
         : yield* auth.refuseTxnTask(caller, value, noLeaseKeys, budget);
-    return denied ?? (yield* this.#quotas.admitWrite(context, { request: { kind: "requestTxn", value } }, budget));
+    return denied ?? (yield* this.#quotas.admitWrite(context, op, budget));
   }
 
   hears({ path }: { readonly path: string }): boolean {
@@ -83,10 +87,14 @@ export class QuotaChecks implements CallListener {
   #handle(context: Context, handler: RequestHandler, request: Uint8Array): void {
     const { call } = context;
     if (call.path === lease.leaseGrant.path) return this.#grant(context, handler, request);
-    if (this.#quotas.limitsPrefixes && call.path === kv.put.path) {
+    const checksWrites = this.#quotas.limitsPrefixes || this.#member.auth.isEnabled;
+    if (checksWrites && call.path === kv.put.path) {
       const value = decodeRequest(call, kv.put.request, request);
       if (value !== undefined) this.#checkWrite(context, { kind: "requestPut", value });
-    } else if (this.#quotas.limitsPrefixes && call.path === kv.txn.path && request.length <= smallTxnBytesMax) {
+    } else if (checksWrites && call.path === kv.deleteRange.path) {
+      const value = decodeRequest(call, kv.deleteRange.request, request);
+      if (value !== undefined) this.#checkWrite(context, { kind: "requestDeleteRange", value });
+    } else if (checksWrites && call.path === kv.txn.path && request.length <= smallTxnBytesMax) {
       const value = decodeRequest(call, kv.txn.request, request);
       if (value !== undefined) this.#checkWrite(context, { kind: "requestTxn", value });
     }
@@ -94,8 +102,14 @@ export class QuotaChecks implements CallListener {
   }
 
   #checkWrite(context: Context, request: NonNullable<RequestOp["request"]>): void {
-    // A rule can be changed even if a quota on a short prefix covers its key.
-    if (request.kind === "requestPut" && latin1FromBytes(request.value.key).startsWith(quotaKeyPrefix)) return;
+    // A user with a wide permission could otherwise lift its own limits.
+    if (runToEnd(writesRules([{ request }], new Budget(Number.POSITIVE_INFINITY)))) {
+      const forbidden = this.#member.requests.refusalTo(context, "root");
+      if (forbidden !== undefined) return context.refuse(forbidden);
+      // A rule can be changed even if a quota on a short prefix covers its key.
+      if (request.kind === "requestPut") return;
+    }
+    if (!this.#quotas.limitsPrefixes || request.kind === "requestDeleteRange") return;
     // A caller without permission learns nothing of the prefix and reserves nothing.
     const denied = this.#member.requests.refusal(context, {
       refusal: (auth, caller) => auth.refuse(caller, request, noLeaseKeys),
