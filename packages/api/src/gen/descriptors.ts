@@ -818,6 +818,7 @@ export const messageDescriptors: Readonly<Record<string, MessageDescriptor>> = {
     { name: "fields", jsonName: "fields", property: "fields", number: 4, kind: "bytes" },
     { name: "code", jsonName: "code", property: "code", number: 5, kind: "uint32" },
     { name: "message", jsonName: "message", property: "message", number: 6, kind: "string" },
+    { name: "is_unapplied", jsonName: "isUnapplied", property: "isUnapplied", number: 7, kind: "bool" },
   ],
   "snappb.snapshot": [
     { name: "crc", jsonName: "crc", property: "crc", number: 1, kind: "uint32" },

@@ -495,6 +495,8 @@ export interface Repeat {
   /** Not 0: the client gets this status instead. */
   readonly code: number;
   readonly message: string;
+  /** The leader has only not applied the entry at `index` yet, so the request may be proposed again. */
+  readonly isUnapplied: boolean;
 }
 
 export interface RepeatInit {
@@ -504,6 +506,7 @@ export interface RepeatInit {
   readonly fields?: Uint8Array | undefined;
   readonly code?: number | undefined;
   readonly message?: string | undefined;
+  readonly isUnapplied?: boolean | undefined;
 }
 
 export function createRepeat(fields: RepeatInit = {}): Repeat {
@@ -514,6 +517,7 @@ export function createRepeat(fields: RepeatInit = {}): Repeat {
     fields: fields.fields ?? emptyBytes,
     code: fields.code ?? 0,
     message: fields.message ?? "",
+    isUnapplied: fields.isUnapplied ?? false,
   };
 }
 
@@ -531,6 +535,7 @@ export function readRepeat(bytes: Uint8Array, start: number, end: number): Repea
   let fieldsValue: Uint8Array = emptyBytes;
   let code: number = 0;
   let messageValue: string = "";
+  let isUnapplied: boolean = false;
   let seen = 0;
   let repeated = 0;
   let pos = start;
@@ -577,6 +582,12 @@ export function readRepeat(bytes: Uint8Array, start: number, end: number): Repea
         messageValue = readString(bytes, pos, end);
         pos = cursor;
         break;
+      case 56: // is_unapplied = 7
+        repeated |= seen & 64;
+        seen |= 64;
+        isUnapplied = readBool(bytes, pos, end);
+        pos = cursor;
+        break;
       default:
         pos = skipField(bytes, tag, pos, end);
     }
@@ -589,6 +600,7 @@ export function readRepeat(bytes: Uint8Array, start: number, end: number): Repea
     fields: fieldsValue,
     code,
     message: messageValue,
+    isUnapplied,
   };
 }
 
@@ -607,6 +619,8 @@ export function sizeRepeat(message: RepeatInit): number {
   if (code !== undefined && code !== 0) size += 1 + sizeNumber(code);
   const messageValue = message.message;
   if (messageValue !== undefined && messageValue !== "") size += 1 + sizeString(messageValue);
+  const isUnapplied = message.isUnapplied;
+  if (isUnapplied === true) size += 1 + 1;
   return size;
 }
 
@@ -642,6 +656,11 @@ export function encodeRepeat(message: RepeatInit, target: Uint8Array, offset: nu
   if (messageValue !== undefined && messageValue !== "") {
     target[at++] = 50;
     at = writeString(target, at, messageValue);
+  }
+  const isUnapplied = message.isUnapplied;
+  if (isUnapplied === true) {
+    target[at++] = 56;
+    target[at++] = 1;
   }
   checkFits(target, at);
   return at;

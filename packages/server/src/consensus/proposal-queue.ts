@@ -74,6 +74,13 @@ export class ProposalQueue {
     return at >= 0;
   }
 
+  /** Sends a copy to the leader that has taken the proposal, if that checks write ids and is another member. */
+  resend(proposal: PendingProposal): void {
+    const { id, lead, term } = this.#ports.raft;
+    if (!proposal.isBound || proposal.term !== term || lead === id || lead === none) return;
+    this.#ports.events.send([boundProposal({ from: id, to: lead }, term, [proposal])]);
+  }
+
   /** Takes another member's proposals. A `logTerm` binds them to that term: they are appended here in it, or nowhere. */
   receive(message: Message): void {
     const { raft, clock, events } = this.#ports;

@@ -2,6 +2,7 @@ import { InternalField } from "@etcd-ts/api";
 import type { Sender } from "@etcd-ts/store";
 import { beforeEach, describe, expect, test } from "vitest";
 import type { Clock } from "../env.js";
+import { repeatIn, repeatMessage } from "../retries/peer-messages.js";
 import { forgotten, refusedEarlier } from "../retries/results.js";
 import type { PendingProposal } from "./proposal-queue.js";
 import { Proposals, type Writer } from "./proposals.js";
@@ -79,8 +80,32 @@ describe("a write that a change of users or roles has overtaken", () => {
     expect([outcomes, proposals.count]).toEqual([["request skipped"], 0]);
   });
 
+  const fromLeader = (result) => repeatIn(repeatMessage({ from: 2n, to: 1n }, 1, 1n, { ...result, index: 1 })).repeat;
+
+  test("is sent again while the leader is silent about it, if it has a write id", () => {
+    const id = {
+      name: "id",
+      user: "alice",
+      fingerprint: 1,
+      canonicalFingerprint: 0,
+      digest: 0,
+      positionIndex: 0,
+      positionRevision: 0,
+    };
+    for (const attempt of [undefined, { id, repeat() {} }]) {
+      put("request", alice(5), { ended: false, renewedSender: alice(6), attempt });
+      refuseLast();
+    }
+    put("first attempt", alice(6), { ended: false, attempt: { id: { ...id, name: "other" }, repeat() {} } });
+    const resent = [];
+    loop.resend = ({ key }) => resent.push(key);
+    for (const ms of [99, 100, 199, 200]) proposals.tick(ms);
+    expect(resent).toEqual([4, 4]);
+  });
+
   test.each([
-    { result: structuredClone(refusedEarlier), attempts: 3 },
+    { result: fromLeader(refusedEarlier), attempts: 3 },
+    { result: fromLeader(structuredClone(refusedEarlier)), attempts: 2 },
     { result: forgotten, attempts: 2 },
   ])("takes $attempts attempts if the leader then says: $result.refusal.message", ({ result, attempts }) => {
     put("request", alice(5), { ended: false, renewedSender: alice(6) });

@@ -24,7 +24,7 @@ import { SlabAllocator } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
 import { deadlineExceeded, proposalDropped, type Refusal } from "../refusal.js";
 import { type AppliedWrite, conflictOf } from "../retries/deduplicator.js";
-import { forgotten, isRefusedEarlier, refusedEarlier, type WriteResult } from "../retries/results.js";
+import { forgotten, refusedEarlier, type WriteResult } from "../retries/results.js";
 import { sizeInEntry, writeToEntry } from "../retries/write-id.js";
 import { waitLimits } from "../scheduler/limits.js";
 import type { PendingProposal } from "./proposal-queue.js";
@@ -97,6 +97,8 @@ interface Proposal extends Waiter<ProposalOutcome>, PendingProposal {
    * False once the proposal may have been applied, and for one that this member made on its own authority as leader.
    */
   mayRepeat: boolean;
+  /** When it was last sent, if it has the write id of an entry that was refused. */
+  sentAgainAt?: number;
 }
 
 /** The user is empty in a write that was proposed before authentication was enabled. */
@@ -230,6 +232,20 @@ export class Proposals {
     if (writer?.attempt !== undefined) this.#leaveName(writer.attempt.id.name, proposal.key);
     const request = data.subarray(requestAt, requestAt + proposal.requestSize);
     this.propose(proposal.field, request, sender, proposal.callerDone, this.#ports.clock.now(), writer, arrivedAt);
+    const again = writer?.attempt && this.#named.get(writer.attempt.id.name)?.find((each) => each.writer === writer);
+    if (again !== undefined) again.sentAgainAt = again.startedAt;
+  }
+
+  /**
+   * A leader of release 1.5 that has not applied the refused entry yet drops the next one with its write id, and says nothing.
+   * The id keeps a copy from being applied twice.
+   */
+  #resendUnanswered(now: number): void {
+    const { loop, strayMs } = this.#ports;
+    for (const proposal of this.#waiting.filter(({ sentAgainAt = now }) => now - sentAgainAt >= strayMs)) {
+      proposal.sentAgainAt = now;
+      if (proposal.mayRepeat) loop.resend(proposal);
+    }
   }
 
   /** The entry of a request is applied. Its result may be settled later. */
@@ -302,7 +318,7 @@ export class Proposals {
     const proposal = key === undefined ? undefined : this.#waiting.get(key);
     if (proposal?.term !== term) return;
     // The leader has only not applied an earlier attempt yet.
-    const sender = isRefusedEarlier(result) ? this.#renewedSenderOf(proposal) : undefined;
+    const sender = result.refusal === refusedEarlier.refusal ? this.#renewedSenderOf(proposal) : undefined;
     if (sender === undefined) return this.#repeat(proposal.key, result);
     this.#waiting.forget(proposal.key);
     this.#proposeAgain(proposal, sender);
@@ -337,6 +353,7 @@ export class Proposals {
       this.#termSince = now;
     }
     if (this.#waiting.count === 0) return;
+    this.#resendUnanswered(now);
     const isSettled = now - this.#termSince >= strayMs;
     const isLost = (proposal: Proposal): boolean => isSettled && proposal.term > 0 && proposal.term < term;
     const isOverdue = ({ startedAt, writer }: Proposal): boolean =>

@@ -243,6 +243,11 @@ export class RaftLoop {
     return this.#proposals.withdraw(key);
   }
 
+  /** See `ProposalQueue.resend`. */
+  resend(proposal: PendingProposal): void {
+    this.#proposals.resend(proposal);
+  }
+
   get hasUnappliedConfChange(): boolean {
     return this.#raft.hasUnappliedConfChange;
   }

@@ -6,7 +6,7 @@
 import { decodeRepeat, emptyBytes, encodeRepeat, isDecodeError, messageBytes, sizeRepeat } from "@etcd-ts/api";
 import { createMessage, type Entry, EntryType, type Message, MessageType } from "@etcd-ts/raft";
 import { plainStatusOf } from "../refusal.js";
-import type { WriteResult } from "./results.js";
+import { refusedEarlier, type WriteResult } from "./results.js";
 
 /** Proposals that only the leader of `logTerm` may append, in that term. */
 export const boundProposalType: MessageType = 100 as MessageType;
@@ -38,14 +38,16 @@ export function repeatMessage(envelope: Envelope, term: number, requestId: bigin
   const { index, revision, fields, refusal } = repeat;
   const { code, message } = refusal === undefined ? { code: 0, message: "" } : plainStatusOf(refusal);
   const codec = { size: sizeRepeat, encode: encodeRepeat };
-  const context = messageBytes(codec, { requestId, index, revision, fields, code, message });
+  const isUnapplied = refusal === refusedEarlier.refusal;
+  const context = messageBytes(codec, { requestId, index, revision, fields, code, message, isUnapplied });
   return createMessage({ type: repeatType, ...envelope, logTerm: term, context });
 }
 
 /** Returns undefined for a message that cannot be read. */
 export function repeatIn({ context = emptyBytes }: Message): { requestId: bigint; repeat: Repeat } | undefined {
   try {
-    const { requestId, index, revision, fields, code, message } = decodeRepeat(context.slice());
+    const { requestId, index, revision, fields, code, message, isUnapplied } = decodeRepeat(context.slice());
+    if (isUnapplied) return { requestId, repeat: { ...refusedEarlier, index } };
     return { requestId, repeat: { index, revision, fields, refusal: code === 0 ? undefined : { code, message } } };
   } catch (error) {
     if (isDecodeError(error)) return undefined;

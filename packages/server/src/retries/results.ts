@@ -46,11 +46,6 @@ export const refusedEarlier: WriteResult = failure(
   "an earlier attempt with this idempotency key had an outdated token; send the request again",
 );
 
-/** Also recognises the copy that a leader has sent. */
-export function isRefusedEarlier({ refusal }: WriteResult): boolean {
-  return typeof refusal === "object" && refusal.message === (refusedEarlier.refusal as PlainStatus).message;
-}
-
 /** Refusals without an effect that a client cures with a new token. */
 const tokenRefusals: ReadonlySet<Reason> = new Set(["authOldRevision", "invalidAuthToken", "userEmpty"]);
 const revisionOnly: HeaderParts = { beforeRevision: emptyBytes, afterRevision: emptyBytes };
