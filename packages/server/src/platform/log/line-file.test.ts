@@ -33,12 +33,9 @@ test("a full file is renamed, and only the newest are kept", async () => {
   for (const name of names()) expect(fs.statSync(join(directory, name)).size).toBe(800_000);
 });
 
-test.each([
-  ["what the umask leaves", undefined, () => 0o666 & ~process.umask()],
-  ["0600 with a rotation", rotation, () => 0o600],
-])("as in etcd, the mode of the first file is %s", (_name, settings, mode) => {
+test.each([undefined, rotation])("the first file is its owner's alone, with the rotation %j", (settings) => {
   open(settings)("a\n");
-  expect(fs.statSync(path).mode & 0o777).toBe(mode());
+  expect(fs.statSync(path).mode & 0o777).toBe(0o600);
 });
 
 test("the new file and the compressed one have the mode of the old", async () => {

@@ -29,16 +29,14 @@ const { O_APPEND, O_CREAT, O_NOCTTY, O_NONBLOCK, O_WRONLY } = constants;
 export class LineFile implements Sink {
   readonly #path: string;
   readonly #rotation: LogRotation | undefined;
-  readonly #mode: number;
   #fd: number | undefined;
   /** The file as it was last seen. A new file gets its mode and owner. */
   #stats: Stats | undefined;
   #tidying: Iterator<void> | undefined;
   #needsTidying = false;
 
-  /** As in etcd, the first file is its owner's alone with a rotation, and otherwise as open as the umask allows. */
-  constructor(path: string, rotation?: LogRotation, mode: number = rotation ? ownerOnly : 0o666) {
-    this.#mode = mode;
+  /** A new file is its owner's alone, because lines name keys and users. */
+  constructor(path: string, rotation?: LogRotation) {
     this.#path = path;
     this.#rotation = rotation;
   }
@@ -94,8 +92,7 @@ export class LineFile implements Sink {
     if (this.#rotation) mkdirSync(dirname(this.#path), { recursive: true, mode: 0o755 });
     // A FIFO that its reader is about to make again must not be replaced by a file.
     const creation = this.#stats?.isFile() === false ? 0 : O_CREAT;
-    const mode = this.#stats === undefined ? this.#mode : ownerOnly;
-    const fd = openSync(this.#path, O_WRONLY | O_APPEND | O_NONBLOCK | O_NOCTTY | creation, mode);
+    const fd = openSync(this.#path, O_WRONLY | O_APPEND | O_NONBLOCK | O_NOCTTY | creation, ownerOnly);
     this.#closeDescriptor();
     this.#fd = fd;
     if (isNew && this.#stats) copyAccess(this.#stats, fd);

@@ -13,11 +13,11 @@ const streamNames: ReadonlyMap<string, StreamName> = new Map([
   ["/dev/stdout", "stdout"],
 ]);
 
-/** `name` is `stderr` or a path. `mode` is that of a new file. Throws when the path is wrong. */
-export function openOutput(name: string, rotation?: LogRotation, mode?: number): Output {
+/** `name` is `stderr` or a path. Throws when the path is wrong. */
+export function openOutput(name: string, rotation?: LogRotation): Output {
   const stream = streamNames.get(name);
   if (stream !== undefined) return streamOutput(stream);
-  const output = new ThreadOutput({ kind: "file", path: resolve(name), rotation, mode });
+  const output = new ThreadOutput({ kind: "file", path: resolve(name), rotation });
   output.waitUntilOpen();
   return output;
 }

@@ -13,7 +13,6 @@ export type Target =
       readonly kind: "file";
       readonly path: string;
       readonly rotation: LogRotation | undefined;
-      readonly mode?: number | undefined;
     }
   | { readonly kind: "journal"; readonly path: string };
 
@@ -42,7 +41,7 @@ const wrongPathCodes = ["EACCES", "EISDIR", "ELOOP", "ENAMETOOLONG", "ENOENT", "
 export function openTarget(target: Target): { readonly output: Output; readonly refusal?: Refusal } {
   if (target.kind === "journal") return { output: new JournalOutput(target.path) };
   if (target.kind === "descriptor") return { output: new DirectOutput(descriptorSink(target.fd)) };
-  const file = new LineFile(target.path, target.rotation, target.mode);
+  const file = new LineFile(target.path, target.rotation);
   const output = new DirectOutput(file);
   try {
     file.open();

@@ -3,13 +3,11 @@
 import type { Logger } from "../../env.js";
 import { LineWriter } from "./line-writer.js";
 import { openOutput } from "./open-output.js";
-import { ownerOnly } from "./rotated-files.js";
 import { type StreamName, streamOutput } from "./stream-output.js";
 
 /** `name` is `stderr` or a path. Throws when the path is wrong. */
 export function openAuditWriter(name: string, logger: Logger): LineWriter {
-  // It names users and keys, which other users of the machine may have no right to know.
-  return new LineWriter(openOutput(name, undefined, ownerOnly), {
+  return new LineWriter(openOutput(name), {
     waitingBytesMax: 16 * 2 ** 20,
     delayMs: 100,
     gapLine: (count) => `{"dropped":${count}}\n`,
