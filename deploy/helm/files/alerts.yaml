@@ -68,6 +68,10 @@ groups:
         expr: etcd_ts_repairs_total{job!=""} > 0 unless etcd_ts_repairs_total{job!=""} == etcd_ts_repairs_total{job!=""} offset 1h
         labels: { severity: warning }
         annotations: { summary: An etcd member has replaced its damaged data in the last hour. Check its disk. }
+      - alert: etcdAuditLogDropsLines
+        expr: increase(etcd_ts_audit_lines_dropped_total{job!=""}[1h]) > 0
+        labels: { severity: warning }
+        annotations: { summary: An etcd member could not write lines of its audit log in the last hour. Check that output. }
       - alert: etcdNearQuota
         # Go etcd reports no resources.
         expr: >-
