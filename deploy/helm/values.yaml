@@ -109,7 +109,7 @@ service:
 # Only members reach the peer port, and no port is open but 2379 to 2381. The network plugin must enforce policies.
 networkPolicy:
   enabled: false
-  # Who else reaches the client port and the metrics port, as in a NetworkPolicy's "from". Empty: everybody.
+  # Who else reaches the client port and the metrics port. Both are needed: a NetworkPolicy's "from", or everybody.
   clientsFrom: []
   metricsFrom: []
 

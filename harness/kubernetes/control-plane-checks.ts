@@ -77,7 +77,7 @@ async function upgrades({ apply, expect, setBroken }: Release): Promise<void> {
   setBroken(0);
   await expect("a? a a");
   await assert.rejects(apply({ config: { "log-level": "warn" } }), /restarting etcd-2/);
-  await apply({ networkPolicy: { enabled: true } });
+  await apply({ networkPolicy: { enabled: true, clientsFrom: "everybody", metricsFrom: "everybody" } });
   await apply({ ...tag("bad"), allowQuorumLoss: true });
   await expect("a? a? bad?");
   // Without a quorum, and when only the highest pod is unready, an upgrade is the repair.

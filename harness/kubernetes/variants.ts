@@ -72,6 +72,8 @@ export const refusedValues: readonly (readonly [values: object, error: RegExp])[
   [{ backup: { recipients: ["age1a"] } }, /without backup.url/],
   [{ backup: { credentialsSecret: "s3" } }, /without backup.url or restore.url/],
   [{ networkPolicy: { clientsFrom: [{ podSelector: {} }] } }, /without networkPolicy.enabled/],
+  [{ networkPolicy: { enabled: true, clientsFrom: [{ podSelector: {} }] } }, /needs clientsFrom and metricsFrom/],
+  [{ networkPolicy: { enabled: true, clientsFrom: "nobody", metricsFrom: "everybody" } }, /clientsFrom/],
   [{ updateStrategy: { rollingUpdate: { maxUnavailable: 2 } } }, /maxUnavailable/],
   [{ headlessServiceName: "etcd" }, /must differ/],
   [{ restore: { enabled: true } }, /needs restore.url or backup.url/],

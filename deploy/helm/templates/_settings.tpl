@@ -156,6 +156,9 @@ identity: {{ .Values.restore.identitySecret | quote }}
 {{- if and (or .clientsFrom .metricsFrom) (not .enabled) -}}
 {{- fail "networkPolicy.clientsFrom and metricsFrom have no effect without networkPolicy.enabled: set that, or clear the lists" -}}
 {{- end -}}
+{{- if and .enabled (not (and .clientsFrom .metricsFrom)) -}}
+{{- fail "networkPolicy.enabled needs clientsFrom and metricsFrom, because policies add up and this one would open those ports: set each to a list of sources, or to everybody" -}}
+{{- end -}}
 {{- end -}}
 {{- $flags := include "etcd-ts.flags" . | fromYaml -}}
 {{- range $flag, $_ := .Values.config -}}

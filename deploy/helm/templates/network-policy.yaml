@@ -22,11 +22,11 @@ spec:
             matchLabels:
               app: {{ printf "%s-rollback" (include "etcd-ts.name" .) | quote }}
     - ports: [{ port: 2379 }]
-      {{- with $policy.clientsFrom }}
-      from: {{ toJson . }}
+      {{- if kindIs "slice" $policy.clientsFrom }}
+      from: {{ toJson $policy.clientsFrom }}
       {{- end }}
     - ports: [{ port: 2381 }]
-      {{- with $policy.metricsFrom }}
-      from: {{ toJson . }}
+      {{- if kindIs "slice" $policy.metricsFrom }}
+      from: {{ toJson $policy.metricsFrom }}
       {{- end }}
 {{- end }}
