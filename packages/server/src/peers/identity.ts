@@ -33,6 +33,9 @@ export const retriesHeader = "x-etcd-ts-retries";
 /** On both sides of a peer stream: this member takes batches of lease renewals. */
 export const batchesHeader = "x-etcd-ts-renewal-batches";
 
+/** On a request for the leader: the sender's term. */
+export const termHeader = "x-etcd-ts-term";
+
 const priorityHeader = "x-etcd-ts-leader-priority";
 
 /** On both sides of a peer stream: this member's `--leader-priority`, unless it is 0. */

@@ -14,7 +14,7 @@ import type { PreferencePeers } from "../member/preferred-leader.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { serverVersion } from "../version.js";
 import { Exclusion } from "./exclusion.js";
-import { hexId } from "./identity.js";
+import { hexId, termHeader } from "./identity.js";
 import { reportMisdirected } from "./leader-requests.js";
 import { forwardLeases } from "./lease-forwarding.js";
 import { postLocally } from "./local-post.js";
@@ -169,8 +169,8 @@ export class PeerNetwork implements PeerTransport {
       },
       misdirected: reportMisdirected(env),
       leaderHeaders: () => {
-        const { clusterId = 0n, leader = 0n } = this.#member ?? {};
-        return { "x-etcd-cluster-id": hexId(clusterId), "x-raft-to": hexId(leader) };
+        const { clusterId = 0n, leader = 0n, term = 0 } = this.#member ?? {};
+        return { "x-etcd-cluster-id": hexId(clusterId), "x-raft-to": hexId(leader), [termHeader]: String(term) };
       },
     };
   }

@@ -19,7 +19,7 @@ import type { Member } from "../member/member.js";
 import type { Refusal } from "../refusal.js";
 import { readBody } from "./body.js";
 import { reasonToAbstain, standingHeaders } from "./data-standing.js";
-import { hexId } from "./identity.js";
+import { hexId, termHeader } from "./identity.js";
 import { digestPath, serveDigest } from "./peer-digests.js";
 import {
   decodePreferenceRequest,
@@ -38,6 +38,8 @@ const closing = { connection: "close" };
 const promotePrefix = "/members/promote/";
 /** A request for a hash is one number. */
 const hashBodyBytesMax = 4096;
+/** A forced start, a recovery and a restore raise the term by the seconds since the last of them, and an election by one. */
+const termGapMax = 100;
 const protobuf = { "content-type": "application/protobuf" };
 
 /** What the endpoints need besides the member. */
@@ -120,13 +122,14 @@ export class PeerRoutes {
 
   /**
    * A member must not respond for another whose address it has. The cluster ID alone does not prevent that, because a
-   * forced copy keeps it. Go etcd and earlier releases may leave either header out.
+   * forced copy keeps it, and a copy of the leader has its id too. Go etcd and earlier releases may leave these headers out.
    */
   #ifAddressed(request: ServedRequest, response: () => void): void {
     const differs = (header: string, id: bigint): boolean => !["", hexId(id)].includes(request.headers[header] ?? "");
     const refuse = (reason: string): void => request.respond(412, { ...plain, ...closing }, reason);
     if (differs("x-raft-to", this.#member.memberId)) refuse("to field mismatch\n");
     else if (differs("x-etcd-cluster-id", this.#member.clusterId)) refuse("cluster ID mismatch\n");
+    else if (Math.abs(Number(request.headers[termHeader]) - this.#member.term) > termGapMax) refuse("term mismatch\n");
     else response();
   }
 
