@@ -7,6 +7,7 @@ import { testEnv, withDirectory } from "../storage/wal/testing/directory.js";
 import { loggedClusterId, memberFiles, setAside } from "./member-files.js";
 
 const env = testEnv();
+const fullDisk = Object.assign(testEnv().disk, { freeBytes: () => 0 });
 
 function create(path: string): void {
   mkdirSync(dirname(path), { recursive: true });
@@ -26,17 +27,19 @@ test("a lock is no member's file, and a damaged log is a log of no known cluster
 
 const segments = [segmentName(0, 0), segmentName(1, 5)];
 
-test.each(["device", "link", "link/"])("the log in %s replaces the one set aside before, on its own device", (name) =>
-  withDirectory(async (root) => {
-    create(`${root}/data/member/CURRENT`);
-    for (const path of [...segments, "lost+found/x", "notes.txt", "set-aside/old"]) create(`${root}/device/${path}`);
-    symlinkSync(`${root}/device`, `${root}/link`);
-    for (let i = 0; i < 2; i++) await setAside(env.disk, { dataDir: `${root}/data`, walDir: `${root}/${name}` });
-    expect(readdirSync(root)).toEqual(["data", "device", "link"]);
-    expect(readdirSync(`${root}/link`)).toEqual(["lost+found", "notes.txt", "set-aside"]);
-    expect(readdirSync(`${root}/device/set-aside`)).toEqual(segments);
-    expect(readdirSync(`${root}/data/set-aside/member`)).toContain("CURRENT");
-  }),
+test.each(["device", "link", "link/"])(
+  "the log in %s replaces the one set aside before on a full disk, and stays on its device",
+  (name) =>
+    withDirectory(async (root) => {
+      create(`${root}/data/member/CURRENT`);
+      for (const path of [...segments, "lost+found/x", "notes.txt", "set-aside/old"]) create(`${root}/device/${path}`);
+      symlinkSync(`${root}/device`, `${root}/link`);
+      for (let i = 0; i < 2; i++) await setAside(fullDisk, { dataDir: `${root}/data`, walDir: `${root}/${name}` });
+      expect(readdirSync(root)).toEqual(["data", "device", "link"]);
+      expect(readdirSync(`${root}/link`)).toEqual(["lost+found", "notes.txt", "set-aside"]);
+      expect(readdirSync(`${root}/device/set-aside`)).toEqual(segments);
+      expect(readdirSync(`${root}/data/set-aside/member`)).toContain("CURRENT");
+    }),
 );
 
 test.each([1, 2])("a move that was cut short after %i of two segments is completed", (count) =>
@@ -61,7 +64,7 @@ test("the cluster id comes from the log in the data directory", async () => {
   expect(await loggedClusterId(memory, { dataDir: "/data" })).toBe(7n);
 });
 
-test("a member's files replace those set aside before, but not while a process uses them", async () => {
+test("a member's files are not set aside while a process uses them", async () => {
   const { disk } = memberEnv();
   for (const path of ["member/CURRENT", "set-aside/member/old"]) await writeFile({ disk }, `/data/${path}`);
   const lock = await disk.lock("/data/member/LOCK");
@@ -70,6 +73,21 @@ test("a member's files replace those set aside before, but not while a process u
   await lock.release();
   await setAside(disk, { dataDir: "/data" });
   expect(await disk.list("/data/set-aside/member")).toEqual(["CURRENT"]);
+});
+
+test("earlier sets of files stay, and the oldest go only until half of the disk is free", async () => {
+  const { disk } = memberEnv();
+  const rejoin = async (name, ...freeBytes) => {
+    Object.assign(disk, { totalBytes: () => 100, freeBytes: () => freeBytes.shift() ?? 51 });
+    for (const path of [`/data/member/${name}`, `/log/${segments[0]}`]) await writeFile({ disk }, path);
+    await setAside(disk, { dataDir: "/data", walDir: "/log" });
+  };
+  for (const name of ["a", "b", "c"]) await rejoin(name);
+  const sets = ["set-aside", "set-aside.1", "set-aside.2"];
+  expect(await Promise.all(sets.map((set) => disk.list(`/data/${set}/member`)))).toEqual([["c"], ["a"], ["b"]]);
+  await rejoin("d", 51, 50);
+  expect(await disk.list("/log")).toEqual([...sets, "set-aside.3"]);
+  expect(await disk.list("/data")).toEqual(["set-aside", "set-aside.2", "set-aside.3"]);
 });
 
 test("files whose names only resemble those of a log stay in --wal-dir", async () => {

@@ -28,15 +28,15 @@ export async function loggedClusterId(
 }
 
 /**
- * Moves the files to `DATA_DIR/set-aside`, and a separate log to `WAL_DIR/set-aside`, in place of any that were set
- * aside earlier. It may be repeated after a crash. Returns the new data directory.
+ * Moves the files to `DATA_DIR/set-aside`, and a separate log to `WAL_DIR/set-aside`. See `makeWay`
+ * for those that were set aside earlier. It may be repeated after a crash. Returns the new data directory.
  */
 export async function setAside(disk: Disk, { dataDir, walDir }: Directories): Promise<string> {
   const [member, target] = [`${dataDir}/member`, `${dataDir}/set-aside`];
   const hasFiles = (await disk.list(member)).length > 0;
   if (hasFiles) await checkUnused(disk, dataDir);
   if (walDir !== undefined) await setLogAside(disk, walDir.replace(/\/+$/, ""));
-  if (hasFiles) await disk.remove(target);
+  if (hasFiles) await makeWay(disk, dataDir);
   await disk.makeDirectory(target);
   if (hasFiles) await disk.rename(member, `${target}/member`);
   await disk.syncDirectory(target);
@@ -54,9 +54,29 @@ async function setLogAside(disk: Disk, directory: string): Promise<void> {
   }
   await disk.syncDirectory(collecting);
   await disk.syncDirectory(directory);
-  await disk.remove(target);
+  await makeWay(disk, directory);
   await disk.rename(collecting, target);
   await disk.syncDirectory(directory);
+}
+
+/**
+ * Earlier files may have writes that exist nowhere else, so they become `set-aside.N`. The oldest are deleted until half of
+ * the disk is free, which is room for as much as the member has had.
+ */
+async function makeWay(disk: Disk, directory: string): Promise<void> {
+  const target = `${directory}/set-aside`;
+  const numbers = (await disk.list(directory))
+    .flatMap((name) => /^set-aside\.([1-9]\d{0,8})$/.exec(name)?.slice(1) ?? [])
+    .map(Number)
+    .sort((a, b) => a - b);
+  if ((await disk.list(target)).length > 0) {
+    numbers.push((numbers.at(-1) ?? 0) + 1);
+    await disk.rename(target, `${target}.${numbers.at(-1)}`);
+  } else await disk.remove(target);
+  for (const number of numbers) {
+    if (2 * (disk.freeBytes?.(directory) ?? 0) > (disk.totalBytes?.(directory) ?? 0)) return;
+    await disk.remove(`${target}.${number}`);
+  }
 }
 
 async function checkUnused(disk: Disk, dataDir: string): Promise<void> {
