@@ -11,7 +11,7 @@ test("an old copy, a wiped founder and a clone never make a second cluster or a 
   onTestFailed(() => console.log(cluster.logs));
   onTestFinished(() => cluster.close());
   const [a, b, c, d] = await Promise.all(["a", "b", "c", "d"].map((name) => cluster.add(name)));
-  const problems = ({ checks }) => checks.filter(({ check }) => check === "identity" || check === "founders");
+  const problems = ({ checks }) => checks.filter(({ check }) => check === "identity");
 
   a.start(cluster.flags([a], 1));
   const first = await cluster.settled(a);
@@ -49,9 +49,8 @@ test("an old copy, a wiped founder and a clone never make a second cluster or a 
 
   d.start(flags);
   await d.logs("its files are a copy of those of member");
-  const report = await cluster.diagnosis([a], (each) => problems(each).length === 2);
+  const report = await cluster.diagnosis([a], (each) => problems(each).length === 1);
   expect(problems(report)).toMatchObject([
-    { severity: "warning", message: expect.stringContaining("lists 1 founder for 3 members") },
     { severity: "warning", message: expect.stringContaining("A process with the data of c waits") },
   ]);
   expect(await cluster.etcdctl("doctor", `--endpoints=${d.peer}`)).toContain("its identity is in doubt");

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { checkAvailability } from "./availability.js";
 import { checkIdentity } from "./identity.js";
 
-const joined = (more = {}) => ({ autoMembership: { clusterSize: 3, founderCount: 3, steps: [], ...more } });
+const joined = (more = {}) => ({ autoMembership: { clusterSize: 3, steps: [], ...more } });
 const viewOf = (id, more) => ({
   id,
   leader: "1",
@@ -125,12 +125,6 @@ test("a deposed leader, and one process at two URLs, are no signs", () => {
   const deposed = at("c3", "3", { leader: "3", term: 1 }, { members: [{ id: "1" }, { id: "3" }] });
   const given = [at("c1", "1", {}, startedAt(5)), at("alias", "1", {}, startedAt(5)), deposed];
   expect(problems(healthy, { given })).toEqual([]);
-});
-
-test("fewer founders than members are a warning, unless the release does not count them", () => {
-  const withFounders = (founderCount) => problems(["1", "2", "3"].map((id) => up(id, joined({ founderCount }))));
-  expect(withFounders(1)).toEqual([expect.stringMatching(/^warning founders: --join lists 1 founder for 3 members/)]);
-  expect(withFounders(undefined)).toEqual([]);
 });
 
 test("members whose new peer URLs are not in the list yet are a warning", () => {

@@ -17,7 +17,7 @@ export function checkIdentity(survey: Survey): readonly CheckResult[] {
     commands: [],
   }));
   const signs = [...new Set(signsIn(survey))].map((sign) => result("identity", "critical", sign, ...steps));
-  return [...signs, ...checkMoves(state), ...checkFounders(survey.state)];
+  return [...signs, ...checkMoves(state)];
 }
 
 function signsIn({ state, given, discovered }: Survey): readonly string[] {
@@ -73,15 +73,4 @@ function checkMoves(state: ClusterState): readonly CheckResult[] {
   const text =
     'Keep --unsafe-rejoin until the list changes. If it does not, run the "etcdctl member update" command that one of them logs.';
   return [result("identity", "warning", message, { text, commands: [] })];
-}
-
-function checkFounders(state: ClusterState): readonly CheckResult[] {
-  const automatic = viewsIn(state).flatMap(({ autoMembership }) => autoMembership ?? []);
-  const few = automatic.find(({ clusterSize, founderCount = clusterSize }) => founderCount < clusterSize);
-  if (few === undefined) return [];
-  const [founders, are] =
-    few.founderCount === 1 ? ["1 founder", "it is"] : [`${few.founderCount} founders`, "they are"];
-  const message = `--join lists ${founders} for ${few.clusterSize} members. If ${are} wiped while all other members are down, are cut off or have another cluster name, a second cluster is founded.`;
-  const text = "List the peer URLs of all members in --join, and restart the members one by one.";
-  return [result("founders", "warning", message, { text, commands: [] })];
 }

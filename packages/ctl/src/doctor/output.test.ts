@@ -61,7 +61,7 @@ test.each([
   ["critical", ["backup", "disk"], "disk"],
   ["critical", ["replicas", "backup", "certificates"], "certificates"],
   ["critical", ["quorum", "disk"], "quorum"],
-  ["warning", ["founders", "members", "endpoints"], "members"],
+  ["warning", ["settings", "members", "endpoints"], "members"],
   ["warning", ["compaction", "backup", "versions"], "backup"],
 ])("of the %s problems %j, the worst is %s", (status, checks, worst) => {
   const all = [result("identity", "ok", "It is fine."), ...checks.map((check) => result(check, status, "It fails."))];

@@ -38,7 +38,7 @@ const sentenceColumnsMax = 120;
 const optionalHeads = ["version", "id", "term", "commit index"];
 const order: readonly Severity[] = ["ok", "unknown", "critical", "warning"];
 /** The problems that these checks find do not stop the voters. The least urgent comes last. */
-const lesserChecks = ["replicas", "backup", "compaction", "leader", "learners", "settings", "founders", "versions"];
+const lesserChecks = ["replicas", "backup", "compaction", "leader", "learners", "settings", "versions"];
 
 /**
  * `columns` is the width of the terminal. Without one, every result is a line of its own that begins with

@@ -20,6 +20,7 @@ export class Callers {
   readonly #announced = new Map<string, number>();
   readonly #dialled = new Map<string, number>();
   readonly #strangers = new Map<string, number>();
+  readonly #newcomers = new Map<string, number>();
   readonly #reached = new Map<string, number>();
   /** The URLs in Raft's requests, by the sender's id in hexadecimal. */
   readonly #senderUrls = new Map<string, string>();
@@ -45,6 +46,11 @@ export class Callers {
     return [...new Set([...this.announcedUrls, ...this.#recent(this.#dialled)])];
   }
 
+  /** The URLs of the empty processes with this cluster name that are no founders. They only count, and are not asked. */
+  get newcomerUrls(): readonly string[] {
+    return this.#recent(this.#newcomers);
+  }
+
   /** The URLs at which signed requests have reached this process. */
   get reachedUrls(): readonly string[] {
     return [...this.#reached.keys()];
@@ -54,8 +60,15 @@ export class Callers {
     return [...this.#reached].filter(([, time]) => this.#clock.now() - time <= this.#keptMs).map(([url]) => url);
   }
 
-  noteRequest({ senderUrl, leaderUrl, recipientUrl, clusterName = this.#clusterName }: StatusRequest): void {
+  noteRequest({
+    senderUrl,
+    leaderUrl,
+    newcomerUrl,
+    recipientUrl,
+    clusterName = this.#clusterName,
+  }: StatusRequest): void {
     this.#note(clusterName === this.#clusterName ? this.#announced : this.#strangers, senderUrl ?? leaderUrl);
+    if (clusterName === this.#clusterName) this.#note(this.#newcomers, newcomerUrl);
     if (recipientUrl === undefined) return;
     if (this.#reached.has(recipientUrl) || this.#reached.size < urlsMax)
       this.#reached.set(recipientUrl, this.#clock.now());

@@ -2,7 +2,6 @@
 
 import type { AutoMembershipView } from "@etcd-ts/api";
 import type { Member as ClusterMember } from "@etcd-ts/store";
-import { founderUrls } from "./addresses.js";
 import { IdentityWatch } from "./identity-watch.js";
 import { MemberMove } from "./member-move.js";
 import type { MemberStatus, StatusRequest } from "./messages.js";
@@ -42,10 +41,9 @@ export class MemberDuties {
   }
 
   get view(): AutoMembershipView {
-    const { join, size, steps } = this.#parts;
+    const { size, steps } = this.#parts;
     return {
       clusterSize: size.value,
-      founderCount: founderUrls(join.target, size.value).length,
       ...this.#reconciler.waiting,
       steps: steps.recent,
       ...this.watch.reports,

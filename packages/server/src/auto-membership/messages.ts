@@ -22,6 +22,8 @@ export interface StatusRequest {
   readonly leaderUrl?: string | undefined;
   /** A process that holds a member's files sends the URL at which it responds. */
   readonly senderUrl?: string | undefined;
+  /** An empty process that is no founder sends the URL at which it responds. */
+  readonly newcomerUrl?: string | undefined;
   /** Where the request was sent, so that a process learns which URLs lead to it. */
   readonly recipientUrl?: string | undefined;
 }
@@ -113,7 +115,7 @@ export function parseFields(text: string): Fields {
 }
 
 export function parseRequest(text: string): StatusRequest {
-  const { applicant, subjectId, leaderUrl, senderUrl, recipientUrl, clusterName } = parseFields(text);
+  const { applicant, subjectId, leaderUrl, senderUrl, newcomerUrl, recipientUrl, clusterName } = parseFields(text);
   const { id, url, clusterId } = fieldsOf(applicant);
   return {
     applicant: isId(id) && typeof url === "string" ? { id, url, clusterId: optionalText(clusterId) } : undefined,
@@ -121,6 +123,7 @@ export function parseRequest(text: string): StatusRequest {
     subjectId: isId(subjectId) ? subjectId : undefined,
     leaderUrl: optionalText(leaderUrl),
     senderUrl: optionalText(senderUrl),
+    newcomerUrl: optionalText(newcomerUrl),
     recipientUrl: optionalText(recipientUrl),
   };
 }

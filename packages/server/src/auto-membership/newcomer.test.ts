@@ -19,7 +19,7 @@ test("a founder waits while a caller without --join lists it, and founds once th
     config: { name: "one", dataDir: "/data", initialAdvertisePeerUrls: [{ text: own }] },
     join: { target: { kind: "urls", urls: [own] } },
     size: { value: 1, refresh: vi.fn() },
-    callers: { urls: [caller], sameNameUrls: [] },
+    callers: { urls: [caller], sameNameUrls: [], newcomerUrls: [] },
     exchange: { timeoutMs: 100, request: async (url) => ({ kind: url === own ? "silent" : "unmanaged", url }) },
     intervalMs: 100,
   };
@@ -136,7 +136,6 @@ test.each([
 });
 
 test.each([
-  ["founds with fewer founders than the size", {}, { size: 3 }, "founded"],
   [
     "joins founders that run with another list",
     { 2: running(2, [1, 2, 3], renamed) },
@@ -147,6 +146,20 @@ test.each([
 ])("a process first listens for its own cluster, and then %s", async (_, statuses, flags, outcome) => {
   const { after } = waiting(statuses, { flags });
   expect([await after(650), await after(150)]).toEqual(["pending", outcome]);
+});
+
+test("fewer founders than the size wait until all other members of their cluster have shown that they are empty", async () => {
+  const { parts, newcomer, after } = waiting({}, { flags: { size: 3 } });
+  const calls = async (...requests) => {
+    for (let round = 0; round < 10; round++) {
+      for (const request of requests) parts.callers.noteRequest(request);
+      await after(100);
+    }
+    return after(0);
+  };
+  expect(await calls({ newcomerUrl: urlOf(2) }, { newcomerUrl: urlOf(3), ...renamed })).toBe("pending");
+  expect(newcomer.description).toContain("only 2 of 3 members");
+  expect(await calls({ newcomerUrl: urlOf(2) }, { newcomerUrl: urlOf(3) })).toBe("founded");
 });
 
 test("a holder of files that calls during the last round prevents the founding until it is seen empty", async () => {
@@ -165,7 +178,7 @@ test.each([true, false])(
     const { parts, after, work } = waiting(statuses, { isEmpty, contacts: [urlOf(8)], flags: { founders: [2] } });
     await after();
     expect(Object.fromEntries(parts.exchange.request.mock.calls)).toEqual({
-      [urlOf(2)]: { subjectId: "1", senderUrl: isEmpty ? undefined : urlOf(1) },
+      [urlOf(2)]: { subjectId: "1", [isEmpty ? "newcomerUrl" : "senderUrl"]: urlOf(1) },
       [urlOf(8)]: { subjectId: "1", applicant: { id: "1", url: urlOf(1), clusterId: "a" } },
     });
     statuses[8] = running(8, [1, 8]);
@@ -218,7 +231,7 @@ test("a founder remembers at most 32 processes that have had a member's files", 
   const statuses = {};
   const hosts = Array.from({ length: 33 }, (_, at) => 10 + at);
   const { parts, after } = waiting(statuses);
-  parts.callers = { urls: [], sameNameUrls: hosts.map(urlOf) };
+  parts.callers = { urls: [], newcomerUrls: [], sameNameUrls: hosts.map(urlOf) };
   expect(await after()).toBe("pending");
   parts.callers.sameNameUrls = [];
   for (const host of hosts.slice(0, 32)) statuses[host] = { kind: "waiting", isEmpty: true };

@@ -112,6 +112,11 @@ export class Newcomer {
     }
   }
 
+  get #isFounder(): boolean {
+    const { join, size } = this.#parts;
+    return founderUrls(join.target, size.value).some((url) => this.#peerUrls.includes(url));
+  }
+
   get #seeker(): Seeker {
     const { env, join, size, clusterName } = this.#parts;
     const founders = founderUrls(join.target, size.value);
@@ -159,6 +164,7 @@ export class Newcomer {
       applicant: member && { id: this.#id, url: ownUrl, clusterId: member.clusterId },
       subjectId: this.#id,
       senderUrl: isFounder && !this.#isEmpty ? ownUrl : undefined,
+      newcomerUrl: isFounder && this.#isEmpty && !this.#isFounder ? ownUrl : undefined,
     });
     // A host's own name may resolve to an address at which it does not listen. The other founders still check the URL.
     return contact.kind === "silent" && this.#peerUrls.includes(url) ? { ...this.status, url } : contact;
@@ -210,7 +216,7 @@ export class Newcomer {
     }
     const step = nextFoundingStep(this.status, founders);
     if (step.kind === "wait") return step.reason;
-    const objection = await this.#objectionToFounding(contacts);
+    const objection = await this.#objectionToFounding(contacts, founderCount);
     if (objection !== undefined) return objection;
     const { founding } = step;
     if (step.kind === "found") return { kind: "founded", founding, hasStarted: false };
@@ -230,8 +236,8 @@ export class Newcomer {
   }
 
   /** What the founders alone cannot show. */
-  async #objectionToFounding(contacts: readonly Contact[]): Promise<string | undefined> {
-    const { env, callers } = this.#parts;
+  async #objectionToFounding(contacts: readonly Contact[], founderCount: number): Promise<string | undefined> {
+    const { env, config, callers, size } = this.#parts;
     const [survivor] = this.#survivorUrls;
     if (survivor !== undefined) {
       return `all founders are empty, but ${shownUrl(survivor)} has had the files of a member; if those are gone for good, restart the founders`;
@@ -254,6 +260,14 @@ export class Newcomer {
     }
     if (hasFewFounders(this.#parts) && env.clock.now() < this.#listensUntil) {
       return "all founders are empty; they are fewer than the cluster size, and listen for members of an existing cluster";
+    }
+    // A member that does not show itself may be down or cut off, with the data of a cluster.
+    const emptyCount = founderCount + callers.newcomerUrls.length;
+    if (emptyCount < size.value && !config.restoreFrom) {
+      return (
+        `all founders are empty, but only ${emptyCount} of ${size.value} members have shown that they are empty; ` +
+        "start the others; to begin a new cluster with fewer members, lower --cluster-size"
+      );
     }
     const late = this.#survivorsAmong(callers.sameNameUrls, contacts)[0];
     return late === undefined ? undefined : `all founders are empty, but ${shownUrl(late)} has just announced itself`;
