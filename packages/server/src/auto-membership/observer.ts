@@ -93,6 +93,7 @@ export class Observer {
       stableMs: join.stableMs,
       deadMs: join.deadMs,
       learnersMax: config.maxLearners,
+      isDisputed: this.#member.quarantine.data.isDisputed,
     };
   }
 

@@ -70,6 +70,7 @@ test.each([
   ["stable learner:dead learner:fresh", 3, { ...spare, learnersMax: 2 }, "wait"],
   ["stable stable stable stable stable", 3, {}, "remove-surplus m4"],
   ["stable stable stable stable stable", 3, { clusterSizeAgeMs: stableMs - 1 }, "wait"],
+  ["stable stable stable stable stable", 3, { isDisputed: true }, "wait"],
   ["stable stable stable stable stable", 3, { leaderId: 5n }, "transfer-leadership m0"],
   ["stable unmanaged stable stable stable", 3, {}, "wait"],
   ["stable absent stable stable stable", 3, {}, "wait"],

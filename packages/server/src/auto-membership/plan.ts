@@ -37,6 +37,8 @@ export interface Situation {
   readonly stableMs: number;
   readonly deadMs: number;
   readonly learnersMax: number;
+  /** The members' data differ, and no version has a majority. */
+  readonly isDisputed: boolean;
 }
 
 export type ChangeKind =
@@ -124,6 +126,7 @@ function planShrink(situation: Situation): Plan | undefined {
   if (voters.some(({ isManaged, silentMs }) => !isManaged && silentMs === undefined)) {
     return wait("The cluster does not shrink while a voter runs without --join.");
   }
+  if (situation.isDisputed) return wait("The cluster does not shrink while the members' data differ.");
   const [surplus, ...others] = inRemovalOrder(situation, voters);
   if (surplus === undefined) return undefined;
   if (isAbsent(situation, surplus)) return { kind: "remove-surplus", subject: surplus };

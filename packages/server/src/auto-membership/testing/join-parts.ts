@@ -65,7 +65,12 @@ export function openedMember(
   log.append(entries.map((entry, at) => ({ ...entry, index: index + 1 + at, term: 5 })));
   const member = {
     ...{ clock: env.clock, logger: env.logger, memberId: 1n, clusterId: 0xan, leader: 0n, isLeader: false },
-    ...{ appliedIndex: index, appliedTerm: 5, backend: { durableIndex: 0 }, quarantine: { isActive: false } },
+    ...{
+      appliedIndex: index,
+      appliedTerm: 5,
+      backend: { durableIndex: 0 },
+      quarantine: { isActive: false, data: { isDisputed: false } },
+    },
     connections: { isActive: () => false },
     raftStatus: () => ({ hardState: { term: 6, commit } }),
     membership: {
