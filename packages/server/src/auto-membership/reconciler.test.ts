@@ -55,7 +55,7 @@ test.each([
   [
     "responds",
     applying(3),
-    [addMemberChange({ id: 3n, peerUrls: [urlOf(3)], isLearner: true, name: "", clientUrls: [] })],
+    [addMemberChange({ id: 3n, peerUrls: [urlOf(3)], isLearner: true, name: "", clientUrls: [] }, 1)],
     undefined,
   ],
   ["is silent", undefined, [], "A new member does not respond at its peer URL."],

@@ -128,7 +128,7 @@ export class Reconciler {
       "peer-urls": subject.peerUrls.map(shownUrl),
     };
     logger.log("info", "automatic membership: proposing a step", fields);
-    const refusal = await this.#propose(changeFor(step, subject));
+    const refusal = await this.#propose(changeFor(step, subject, this.#parts.config.maxLearners));
     if (refusal === undefined) return this.#parts.steps.record(step, subject);
     const error = plainStatusOf(refusal).message;
     logger.log("warn", "automatic membership: a step was not confirmed", { ...fields, error });
@@ -172,8 +172,8 @@ export class Reconciler {
   }
 }
 
-function changeFor(step: ChangeKind, { id, peerUrls }: Candidate): ConfChange {
+function changeFor(step: ChangeKind, { id, peerUrls }: Candidate, learnersMax: number): ConfChange {
   if (step === "promote") return promoteMemberChange(id);
   if (step !== "add-learner") return removeMemberChange(id);
-  return addMemberChange({ id, peerUrls: peerUrls.toSorted(), isLearner: true, name: "", clientUrls: [] });
+  return addMemberChange({ id, peerUrls: peerUrls.toSorted(), isLearner: true, name: "", clientUrls: [] }, learnersMax);
 }

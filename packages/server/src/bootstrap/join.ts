@@ -156,7 +156,7 @@ export function checkForgotNothing(self: Member): void {
 }
 
 /** Throws `BootstrapError`. */
-export function checkLearners(members: readonly Member[], learnersMax: number): void {
+function checkLearners(members: readonly Member[], learnersMax: number): void {
   if (members.filter(({ isLearner }) => isLearner).length <= learnersMax) return;
   throw new BootstrapError("membership: too many learner members in cluster");
 }

@@ -100,7 +100,6 @@ describe("a member with a log", () => {
     ["etcd 3.5 or older", { isImported: true, version: "3.5.0" }],
     ["are inconsistent", { isImported: true, voters: [1n] }],
     ["are those of member 2", { flags: flagsOf(2) }],
-    ["too many learner", { learners: [3n, 4n], flags: { maxLearners: 1 } }],
   ])("leaves nothing open when it is refused with %j", async (message, given) => {
     const env = await envWithLog();
     await expect(start(env, { index: 6, ...given })).rejects.toThrow(message);
@@ -108,6 +107,7 @@ describe("a member with a log", () => {
   });
 
   test.each([
+    ["has more learners than --max-learners", { learners: [3n, 4n], flags: { maxLearners: 1 } }],
     ["was imported earlier", { version: "3.5.0" }],
     ["is forced", { isImported: true, flags: forced }],
   ])("may have other members in its database if it %s", async (_, given) => {

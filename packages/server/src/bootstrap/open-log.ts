@@ -20,7 +20,7 @@ import { checkConfiguredMember } from "./configured-member.js";
 import { type DiscoveryService, discoverMembers } from "./discovery.js";
 import type { MemberDirectories } from "./find-database.js";
 import { refuseOlderCluster, refuseWrongMembers } from "./import-checks.js";
-import { checkForgotNothing, checkLearners, checkNotBootstrapped, joinCluster } from "./join.js";
+import { checkForgotNothing, checkNotBootstrapped, joinCluster } from "./join.js";
 import { clearLossEvidence, readLossEvidence } from "./lost-records.js";
 import { type DatabaseFacts, findMatchingRecord } from "./matching-snapshot-record.js";
 
@@ -135,12 +135,6 @@ async function resumeLog(
   if (isEmptyHardState(opened.hardState) && consistent.index === 0) {
     return beginAgain(env, directory, config, { wal: opened.wal, memberId: nodeId, clusterId }, options);
   }
-  // The voters that a recovery has demoted are learners only until they have caught up.
-  const demotedIds = state.membership.demotedIds();
-  checkLearners(
-    state.membership.members().filter(({ id }) => !demotedIds.includes(id)),
-    config.maxLearners,
-  );
   if (config.discovery !== undefined) {
     const message = "discovery token is ignored since cluster already initialized; valid logs are found";
     env.logger.log("warn", message, { "wal-dir": directory });

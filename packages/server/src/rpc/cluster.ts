@@ -21,6 +21,8 @@ import { type Handlers, unary } from "./method.js";
 
 export interface ClusterServiceOptions {
   readonly strictReconfigCheck: boolean;
+  /** Without it, each member judges a new learner by its own limit. */
+  readonly maxLearners?: number;
 }
 
 export function memberFields(member: ClusterMember): MemberInit {
@@ -65,7 +67,7 @@ export function clusterServices(member: ClusterMemberPorts, options: ClusterServ
       const added: ClusterMember = { id, peerUrls: urls.urls, isLearner, name: "", clientUrls: [] };
       change(
         context,
-        addMemberChange(added),
+        addMemberChange(added, options.maxLearners),
         () => respond({ header: member.headerFields(0), member: memberFields(added), members: allMembers() }),
         () => refuseAdd(member.membership.members(), isLearner, member.connections),
       );

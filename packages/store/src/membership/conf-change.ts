@@ -22,12 +22,15 @@ export interface ConfChangeContext {
   readonly member: Member;
   /** The change makes this learner a voter. */
   readonly isPromote: boolean;
+  /** The `--max-learners` of the member that has proposed a learner. Go etcd and release 1.5 neither write nor read it. */
+  readonly learnersMax?: number | undefined;
 }
 
 /** The change that adds a voter or a learner. */
-export function addMemberChange(member: Member): ConfChange {
+export function addMemberChange(member: Member, learnersMax?: number): ConfChange {
   const type = member.isLearner ? ConfChangeType.addLearnerNode : ConfChangeType.addNode;
-  return { type, nodeId: member.id, context: encodeUtf8(stringifyExact(memberToJson(member))) };
+  const limit = member.isLearner && learnersMax !== undefined ? { maxLearners: BigInt(learnersMax) } : {};
+  return { type, nodeId: member.id, context: encodeUtf8(stringifyExact({ ...memberToJson(member), ...limit })) };
 }
 
 export function removeMemberChange(id: bigint): ConfChange {
@@ -58,9 +61,10 @@ export function readContext(change: ConfChange): ConfChangeContext | undefined {
   const value = text === undefined ? undefined : parseOrUndefined(text);
   if (!isObject(value)) return undefined;
   const member = memberFromJson(value);
-  const { isPromote = false } = value;
+  const { isPromote = false, maxLearners } = value;
   if (member === undefined || typeof isPromote !== "boolean") return undefined;
-  return member.id === change.nodeId && member.id !== 0n ? { member, isPromote } : undefined;
+  const learnersMax = typeof maxLearners === "bigint" ? Number(maxLearners) : undefined;
+  return member.id === change.nodeId && member.id !== 0n ? { member, isPromote, learnersMax } : undefined;
 }
 
 function parseOrUndefined(text: string): JsonValue | undefined {

@@ -148,6 +148,13 @@ describe("refusal", () => {
     for (const id of [1n, 2n]) membership.apply(addMemberChange(member(id, { isLearner: true })));
     expect(membership.refusal(addMemberChange(member(3n, { isLearner: true })))).toBe("tooManyLearners");
   });
+
+  it.each([1, 2, 3])("goes by the proposer's limit of learners, and not by its own of %i", (learnersMax) => {
+    const membership = new Membership(new MemoryBackend(), { learnersMax });
+    membership.apply(addMemberChange(member(1n, { isLearner: true })));
+    const refusals = [1, 2].map((limit) => membership.refusal(addMemberChange(member(2n, { isLearner: true }), limit)));
+    expect(refusals).toEqual(["tooManyLearners", undefined]);
+  });
 });
 
 describe("apply", () => {

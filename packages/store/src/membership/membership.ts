@@ -260,7 +260,9 @@ export class Membership {
     }
     if (current !== undefined) return "memberExist";
     if (this.#isUrlTaken(context.member.peerUrls, undefined)) return "peerURLExist";
-    if (change.type === ConfChangeType.addLearnerNode && this.#learnerCount() >= this.#learnersMax) {
+    // With the proposer's limit, members whose flags differ come to the same result.
+    const { learnersMax = this.#learnersMax } = context;
+    if (change.type === ConfChangeType.addLearnerNode && this.#learnerCount() >= learnersMax) {
       return "tooManyLearners";
     }
     return undefined;
