@@ -41,11 +41,11 @@ export class Authority {
   }
 
   /** A certificate for both roles; its common name is `name`. It is good for these names and addresses. */
-  sign(name: string, hosts: readonly string[] = ["127.0.0.1"]): SignedFiles {
+  sign(name: string, hosts: readonly string[] = ["127.0.0.1"], unit?: string): SignedFiles {
     const issued = issueCertificate(
       {
         issuer: { commonName: this.#name },
-        subject: { commonName: name },
+        subject: { commonName: name, ...(unit && { unit }) },
         ...validity(),
         hosts,
         isAuthority: false,

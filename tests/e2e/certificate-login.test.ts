@@ -96,6 +96,36 @@ test.each([
   expect(await post("kv/range", range, { ...headers, authorization: shopToken })).toContain("permission denied");
 });
 
+test("a proxy that adds no header does not lend its certificate's user, unless that was issued for HTTP", async () => {
+  const own = tls;
+  onTestFinished(() => {
+    tls = own;
+  });
+  const issue = (subject: string) => {
+    const script = `openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "$0" -keyout own.key |
+      openssl x509 -req -CA users/root/ca.crt -CAkey ca/1/client-ca.key -set_serial 7`;
+    const cert = execFileSync("sh", ["-ec", script, subject], { cwd: directory, stdio: "pipe" });
+    tls = { ca: own.ca, cert, key: readFileSync(join(directory, "own.key")) };
+  };
+  const send = async (method: string, path: string) => {
+    const sent = request(`https://${member.endpoint}${path}`, { ...tls, method });
+    return JSON.parse(await text((await once(sent.end(method === "GET" ? "" : JSON.stringify(range)), "response"))[0]));
+  };
+
+  issue("/OU=proxies/O=x \\+ OU=etcd-http-login/CN=root");
+  for (const each of await outcomes()) expect(each).toContain("user name is empty");
+  expect(await post("kv/range", range, { authorization: shopToken })).toContain("permission denied");
+  expect((await send("POST", "/v3/kv/range")).hint).toContain("OU=etcd-http-login");
+  expect(await send("GET", "/console/access.json")).not.toHaveProperty("certificateUser");
+  const overGrpc = new EtcdClient({ endpoints: [member.endpoint], tls, timeoutMs: 60_000 });
+  onTestFinished(() => overGrpc.close());
+  await overGrpc.kv.put("a", "1");
+
+  issue("/OU=teams/OU=etcd-http-login/CN=root");
+  expect(await outcomes()).toEqual(["served", "served", "served"]);
+  expect(await send("GET", "/console/access.json")).toMatchObject({ certificateUser: "root" });
+});
+
 test("etcd console acts as its certificate's user only behind its token", async () => {
   const address = `127.0.0.1:${await freePort()}`;
   const files = [

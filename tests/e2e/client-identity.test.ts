@@ -21,7 +21,7 @@ import { repository } from "../../harness/repository.js";
 const directory = mkdtempSync(join(tmpdir(), "etcd-identity-"));
 const auditFile = join(directory, "audit.log");
 const authority = new Authority(directory, "ca");
-const tls = { ca: readFileSync(authority.certificate), ...shown(authority.sign("ci")) };
+const tls = { ca: readFileSync(authority.certificate), ...shown(authority.sign("ci", [], "etcd-http-login")) };
 const patience = { timeout: 120_000 };
 let member: Member;
 let secure: string;

@@ -134,5 +134,6 @@ export { RecordType } from "./storage/wal/record.js";
 export { Replay } from "./storage/wal/replay.js";
 export { Wal, type WalEnv } from "./storage/wal/wal.js";
 export { cipherSuiteFault } from "./tls/cipher-suites.js";
+export { httpLoginUnit } from "./tls/http-logins.js";
 export { revokedSerials } from "./tls/revocation-list.js";
 export { isOlderLine, previousLine, serverVersion } from "./version.js";

@@ -17,6 +17,7 @@ import { ProgressWatch } from "../cluster-report/progress-watch.js";
 import { clusterSurvey } from "../cluster-report/survey.js";
 import type { MemberConfig, TracingConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
+import { withCertificateLogins } from "../http/access.js";
 import {
   type ClientHandlerParts,
   createClientHandler,
@@ -61,6 +62,7 @@ import { reflectionServices } from "../rpc/reflection.js";
 import { memberServices } from "../rpc/services.js";
 import type { WorkQueue } from "../scheduler/scheduler.js";
 import { ClientCertificates } from "../tls/client-certificates.js";
+import { HttpLogins } from "../tls/http-logins.js";
 import { QuarantineGate, quarantineReason } from "./quarantine-gate.js";
 
 /** Scrapers and probes need few. */
@@ -91,6 +93,7 @@ export class ClientPorts {
   readonly #quotas: Quotas;
   readonly #progress: ProgressWatch;
   readonly #certificates = new ClientCertificates();
+  readonly #logins = new HttpLogins();
   readonly #gate: QuarantineGate;
   /** Loaded only when tracing is on; undefined when that has failed. */
   #spans: Promise<SpanExporter | undefined> | undefined;
@@ -113,6 +116,7 @@ export class ClientPorts {
       maxTxnOps: config.maxTxnOps,
       maxRequestBytes: config.maxRequestBytes,
       strictReconfigCheck: config.strictReconfigCheck,
+      maxLearners: config.maxLearners,
       progressNotifyMs: config.watchProgressNotifyIntervalMs,
       room: pressure,
       onStreamFull: (call) => pressure.reportFullWatchStream(call),
@@ -141,6 +145,7 @@ export class ClientPorts {
     this.#server = clientServer(env, config, pressure, {
       services,
       adminRoute,
+      logins: this.#logins,
       parts: { ...parts, progress: (options) => this.#progress.view(options) },
       lastHour: () => JSON.stringify(member.lastHour.report(env.clock.now())),
       times: (revisions) => JSON.stringify(revisionTimes(member.journal, revisions, env.clock.wallTime())),
@@ -261,6 +266,7 @@ export class ClientPorts {
       endpoint: "client",
       checksAddress: false,
       certificates: this.#certificates,
+      logins: this.#logins,
     });
     return { ...kind, tls: this.#tls, guard, takesPlain: isPlain };
   }
@@ -269,6 +275,7 @@ export class ClientPorts {
 interface ClientServerParts {
   readonly services: ServiceTable;
   readonly adminRoute: AdminRoute | undefined;
+  readonly logins: HttpLogins;
   readonly parts: HandlerParts & Pick<ClientHandlerParts, "progress">;
   /** Returns the figures of the last hour as JSON, for the console. */
   readonly lastHour: () => string;
@@ -290,7 +297,7 @@ function httpHandler(
   env: Env,
   config: MemberConfig,
   pressure: ClientPressure,
-  { services, parts, lastHour, times, cluster, authState, consoleQueue, isServing }: ClientServerParts,
+  { services, logins, parts, lastHour, times, cluster, authState, consoleQueue, isServing }: ClientServerParts,
 ): HttpHandler {
   const requestBytesMax = requestBytesMaxOf(config);
   const onTooLarge = (address: string): void => pressure.reportLimit("request-size", address);
@@ -307,10 +314,13 @@ function httpHandler(
     },
     process: processFacts,
     gateway: config.enableGrpcGateway
-      ? withWebSockets(
-          createGateway({ ...gatewayOptions, budget: pressure, onTooLarge }),
-          webSocketAcceptor(2 * requestBytesMax, onTooLarge, pressure),
-          env.logger,
+      ? withCertificateLogins(
+          withWebSockets(
+            createGateway({ ...gatewayOptions, budget: pressure, onTooLarge }),
+            webSocketAcceptor(2 * requestBytesMax, onTooLarge, pressure),
+            env.logger,
+          ),
+          logins,
         )
       : undefined,
     // Without the gateway the console could make no requests.
@@ -323,7 +333,10 @@ function httpHandler(
               read: readConsoleFile,
               lastHour: reportHandler(lastHour),
               revisionTimes: revisionsHandler(times),
-              access: accessHandler(authState, { trustsCertificates: config.clientTls.clientCertAuth }),
+              access: withCertificateLogins(
+                accessHandler(authState, { trustsCertificates: config.clientTls.clientCertAuth }),
+                logins,
+              ),
               cluster: reportHandler(async () => JSON.stringify(await cluster())),
             }),
             (address) => pressure.reportLimit("http-queue", address),

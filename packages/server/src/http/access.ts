@@ -7,6 +7,7 @@
 
 import type { HttpExchange, HttpHeaders } from "@etcd-ts/grpc";
 import type { LogFields, Logger } from "../env.js";
+import type { HttpLogins } from "../tls/http-logins.js";
 import type { MemberHandler } from "./guarded-exchange.js";
 import { type HostRule, hostName } from "./hosts.js";
 import { plainError, respondWith } from "./response.js";
@@ -29,6 +30,8 @@ const memberAdvice = {
     "to allow it, list the origin in --cors; for the console behind a proxy, let the proxy pass the Host header on",
 };
 const proxyHeaders = ["forwarded", "x-forwarded-for", "via", "x-forwarded-host", "x-forwarded-proto", "x-real-ip"];
+/** Marks a request whose certificate may be a proxy's. A client that sends it only gives up its own user. */
+export const noLoginHeader = "x-etcd-ts-no-certificate-login";
 /** No host name is longer. */
 const loggedLengthMax = 300;
 
@@ -67,6 +70,16 @@ export function withAccess(
   };
 }
 
+/** Marks the requests whose certificate was not issued to sign in over HTTP, for `isRelayedRequest`. */
+export function withCertificateLogins(handler: MemberHandler, logins: Pick<HttpLogins, "signsIn">): MemberHandler {
+  return (exchange) => {
+    if (exchange.peer.commonName !== undefined && !logins.signsIn(exchange.peer)) {
+      exchange.headers = { ...exchange.headers, [noLoginHeader]: "true" };
+    }
+    handler(exchange);
+  };
+}
+
 const foreignPageRefused = respondWith(() =>
   plainError(
     403,
@@ -89,12 +102,12 @@ function isFromForeignPage({ method, headers }: Pick<HttpExchange, "method" | "h
 }
 
 /**
- * Whether the holder of the connection's certificate sends the request for somebody else, so that the certificate must name no
+ * Whether the holder of the connection's certificate may send the request for somebody else, so that the certificate must name no
  * user: a proxy for its clients, or a browser for a foreign page, even one that `--cors` allows.
  */
 export function isRelayedRequest(request: Pick<HttpExchange, "method" | "headers">): boolean {
   const { headers } = request;
-  if (proxyHeaders.some((name) => headers[name] !== undefined)) return true;
+  if (noLoginHeader in headers || proxyHeaders.some((name) => headers[name] !== undefined)) return true;
   // A connection with a certificate has TLS, and so has a page of our own that uses it.
   return isFromForeignPage(request) || /^http:/i.test(headers["origin"] ?? "");
 }

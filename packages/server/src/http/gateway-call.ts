@@ -3,7 +3,7 @@
  * a unary method, lines of `{"result":…}` and at most one `{"error":…}` for a streaming one.
  */
 
-import type { AnyMethod } from "@etcd-ts/api";
+import { type AnyMethod, errorSpecs } from "@etcd-ts/api";
 import type { Uploader } from "@etcd-ts/grpc";
 import {
   type CallObserver,
@@ -19,7 +19,8 @@ import {
 } from "@etcd-ts/grpc";
 import type { Timer } from "../env.js";
 import { relayedMetadata } from "../relayed-call.js";
-import { isRelayedRequest } from "./access.js";
+import { httpLoginUnit } from "../tls/http-logins.js";
+import { isRelayedRequest, noLoginHeader } from "./access.js";
 import type { ConnectionBacklog, GatewayBudget, HeldResponse } from "./gateway-backlog.js";
 import type { CallHead } from "./gateway-metadata.js";
 import type { MemberExchange } from "./guarded-exchange.js";
@@ -49,6 +50,8 @@ const httpStatuses: Readonly<Record<StatusCode, number>> = {
 const json = { "content-type": "application/json" };
 const responseHeaders = { ...json, "grpc-metadata-content-type": "application/grpc" };
 
+const loginHint = `over HTTP, a client certificate signs in only if its subject has OU=${httpLoginUnit}`;
+
 export const deadlineExceeded: Status = { code: StatusCode.deadlineExceeded, message: "context deadline exceeded" };
 
 /** Longer timers overflow, and no client waits a month for a response. */
@@ -75,7 +78,9 @@ export interface GatewayCallOptions {
 /** Responds to a request that never became a call. */
 export function refuseExchange(exchange: HttpExchange, { code, message }: Status): void {
   const headers = code === StatusCode.unauthenticated ? { ...json, "www-authenticate": message } : json;
-  exchange.respond(httpStatuses[code], headers, JSON.stringify({ code, message }));
+  // Clients recognize the message, and then sign in, so it stays as it is.
+  const hint = message === errorSpecs.userEmpty.message && noLoginHeader in exchange.headers ? loginHint : undefined;
+  exchange.respond(httpStatuses[code], headers, JSON.stringify({ code, message, hint }));
 }
 
 export class GatewayCall implements ServerCall, HeldResponse {

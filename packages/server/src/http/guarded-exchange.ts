@@ -18,6 +18,8 @@ import { pathOf } from "./target.js";
 export interface MemberExchange extends HttpExchange {
   /** Path and query. A handler that passes the exchange on may replace it. */
   target: string;
+  /** A handler that passes the exchange on may replace them too. */
+  headers: HttpHeaders;
   /** Added to the headers of the response, whichever handler sends it. */
   commonHeaders: HttpHeaders;
   /** Ends the exchange because of a fault of ours, which is logged. For work that is not done in a callback of it. */
@@ -39,7 +41,7 @@ const internalError = { code: StatusCode.internal, message: "etcdserver: interna
 
 class GuardedExchange implements MemberExchange {
   target: string;
-  readonly headers: HttpHeaders;
+  headers: HttpHeaders;
   commonHeaders: HttpHeaders = {};
   readonly #exchange: HttpExchange;
   readonly #logger: Logger;

@@ -4,7 +4,7 @@
  */
 
 import { ExitCode, ExitError } from "@etcd-ts/cli";
-import type { CertificateIssuer, KeyPair } from "@etcd-ts/server/internal";
+import { type CertificateIssuer, httpLoginUnit, type KeyPair } from "@etcd-ts/server/internal";
 import { type FolderFile, isLoopback, sharedFiles } from "./folders.js";
 import {
   type CertificateRecord,
@@ -123,7 +123,7 @@ export class Change {
       this.#issue(
         holder,
         "client",
-        holder.hasCommonName ? { commonName: holder.name } : { organization: holder.name },
+        holder.hasCommonName ? { unit: httpLoginUnit, commonName: holder.name } : { organization: holder.name },
         [],
       );
       return;
@@ -190,7 +190,7 @@ export class Change {
   #issue(
     holder: Holder,
     purpose: CertificateRecord["purpose"],
-    subject: { commonName: string } | { organization: string },
+    subject: { unit?: string; commonName: string } | { organization: string },
     hosts: readonly string[],
   ): void {
     const signing = this.#signing();

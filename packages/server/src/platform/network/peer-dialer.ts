@@ -22,6 +22,8 @@ export function placeOf(url: string): Place {
 }
 
 export interface DialOptions {
+  /** Gets each TLS socket before its handshake, at whose end it may still refuse the peer. */
+  readonly dialled?: ((socket: Socket) => void) | undefined;
   /** It is called only for a secure place. */
   tls(): DialTls;
   /** Limits the time for TCP to connect, but not the TLS handshake. */
@@ -36,13 +38,14 @@ export interface Dialled {
 
 export function dialPeer(
   { url, isSecure, socketPath }: Place,
-  { tls, connectTimeoutMs }: DialOptions,
+  { tls, dialled, connectTimeoutMs }: DialOptions,
   { keepAliveMs, ...reading }: { readonly keepAliveMs: number; readonly onread?: OnReadOpts },
 ): Dialled {
   const { hostname, port } = new ZonedUrl(url);
   const address = { host: hostname.replace(/^\[|\]$/g, ""), port: Number(port) || (isSecure ? 443 : 80) };
   const where = socketPath === undefined ? address : { path: socketPath };
   const socket = dial({ ...where, ...reading }, isSecure ? tls() : undefined);
+  if (isSecure) dialled?.(socket);
   if (connectTimeoutMs !== undefined) limitConnecting(socket, connectTimeoutMs);
   const ready = new Promise<void>((resolve, reject) => {
     socket.once(isSecure ? "secureConnect" : "connect", () => {

@@ -36,6 +36,8 @@ import { SignsOfLife } from "./signs-of-life.js";
 /** Certificates of the two roles; asked for at each connection, so that they can be rotated. */
 export interface PeerTls {
   client(): DialTls;
+  /** See `DialOptions`. */
+  dialled(socket: Socket): void;
   /** The same object while nothing has changed. */
   server(): TlsOptions;
   readonly guard: TlsGuard;
@@ -166,7 +168,7 @@ export function createNetwork(
   ports: ReadonlyMap<string, BoundPort> = new Map(),
 ): Network {
   const clientTls = (): DialTls => tls?.client() ?? {};
-  const posts = new PeerPosts(clientTls);
+  const posts = new PeerPosts(clientTls, tls?.dialled);
   const onLimit: PeerLimitListener = (limit, address) => limitListeners.get(network)?.(limit, address);
   const unchecked: Network = {
     post: (options) => posts.send(options).catch(throwInGoWords),
@@ -174,7 +176,11 @@ export function createNetwork(
 
     async openStream(options): Promise<PeerStream> {
       const place = placeOf(options.url);
-      const connection = connectTo(place, { tls: clientTls, connectTimeoutMs: options.connectTimeoutMs });
+      const connection = connectTo(place, {
+        tls: clientTls,
+        dialled: tls?.dialled,
+        connectTimeoutMs: options.connectTimeoutMs,
+      });
       const letGo = limited(connection.socket, options);
       return openStream(connection, new ZonedUrl(place.url), options.headers).catch(throwInGoWords).finally(letGo);
     },

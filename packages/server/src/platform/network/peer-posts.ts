@@ -7,7 +7,7 @@ import type { PostRequest, PostResponse } from "../../env.js";
 import { nodeClock } from "../clock.js";
 import { ConnectionPool } from "./connection-pool.js";
 import { HttpConnection } from "./http-connection.js";
-import { type Place, placeOf } from "./peer-dialer.js";
+import { type DialOptions, type Place, placeOf } from "./peer-dialer.js";
 
 /** With more pools than this, those that are empty are forgotten. */
 const keptPoolsMax = 64;
@@ -15,12 +15,12 @@ const keptPoolsMax = 64;
 const forwardedRoute = /^\/(?:leases.*|members\/promote)/;
 
 export class PeerPosts {
-  readonly #tls: () => DialTls;
+  readonly #dialling: DialOptions;
   readonly #pools = new Map<string, ConnectionPool<HttpConnection, PostResponse>>();
 
-  /** `tls` is called for each connection. */
-  constructor(tls: () => DialTls) {
-    this.#tls = tls;
+  /** Both are called for each connection. */
+  constructor(tls: () => DialTls, dialled?: DialOptions["dialled"]) {
+    this.#dialling = { tls, dialled };
   }
 
   /** A member that joins asks each peer only once, so a request is repeated with the other certificate chain. */
@@ -32,7 +32,7 @@ export class PeerPosts {
       ...options,
       group: forwardedRoute.exec(url.pathname)?.[0] ?? "",
       connect: (): HttpConnection => {
-        const connection = new HttpConnection(place, { tls: this.#tls, connectTimeoutMs: options.connectTimeoutMs });
+        const connection = new HttpConnection(place, { ...this.#dialling, connectTimeoutMs: options.connectTimeoutMs });
         socket = connection.socket;
         return connection;
       },

@@ -14,6 +14,7 @@ import * as x509 from "@peculiar/asn1-x509";
 
 export interface DistinguishedName {
   readonly organization?: string;
+  readonly unit?: string;
   readonly commonName?: string;
 }
 
@@ -195,13 +196,13 @@ function wholeSeconds(ms: number): Date {
   return new Date(ms - (ms % 1000));
 }
 
-function name({ organization, commonName }: DistinguishedName): x509.Name {
+function name({ organization, unit, commonName }: DistinguishedName): x509.Name {
   const part = (type: string, utf8String: string | undefined): x509.RelativeDistinguishedName[] => {
     if (utf8String === undefined) return [];
     const value = new x509.AttributeValue({ utf8String });
     return [new x509.RelativeDistinguishedName([new x509.AttributeTypeAndValue({ type, value })])];
   };
-  return new x509.Name([...part("2.5.4.10", organization), ...part("2.5.4.3", commonName)]);
+  return new x509.Name([...part("2.5.4.10", organization), ...part("2.5.4.11", unit), ...part("2.5.4.3", commonName)]);
 }
 
 function extensions({ keyUsages, roles, isAuthority, hosts }: Omit<CertificateRequest, "issuer">): x509.Extension[] {

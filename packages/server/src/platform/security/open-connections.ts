@@ -38,16 +38,25 @@ export class OpenConnections {
     });
   }
 
+  /** For a socket that no guard has checked. */
+  addAndCheck(socket: TLSSocket, trust: TrustStore): void {
+    this.add(socket, trust);
+    const list = attempt(() => this.#file.read());
+    if (typeof list === "object") this.#checkOne(socket, trust, list);
+  }
+
   /** Runs every second, and looks at the connections only if the list has changed. */
   check(): void {
     const list = attempt(() => this.#file.read());
     if (typeof list !== "object" || list === this.#checked) return;
     this.#checked = list;
-    for (const [socket, trust] of this.#sockets) {
-      if (socket.destroyed) continue;
-      const error = attempt(() => revoked(list, (serials) => revokedSerial(socket, trust, serials)));
-      if (error !== undefined) this.#onRevoked(socket, error);
-    }
+    for (const [socket, trust] of this.#sockets) this.#checkOne(socket, trust, list);
+  }
+
+  #checkOne(socket: TLSSocket, trust: TrustStore, list: RevocationList): void {
+    if (socket.destroyed) return;
+    const error = attempt(() => revoked(list, (serials) => revokedSerial(socket, trust, serials)));
+    if (error !== undefined) this.#onRevoked(socket, error);
   }
 }
 

@@ -2,8 +2,16 @@
 
 import type { TLSSocket } from "node:tls";
 import { shortened } from "@etcd-ts/cli";
-import { type Certificate, canonicalAddress, commonNameOf, presentedChain, type TrustStore } from "@etcd-ts/grpc";
+import {
+  type Certificate,
+  canonicalAddress,
+  commonNameOf,
+  joinHostPort,
+  presentedChain,
+  type TrustStore,
+} from "@etcd-ts/grpc";
 import type { ClientCertificates } from "../../tls/client-certificates.js";
+import type { HttpLogins } from "../../tls/http-logins.js";
 
 const nameLengthMax = 128;
 
@@ -26,6 +34,15 @@ export function trackCertificate(socket: TLSSocket, trust: TrustStore, certifica
       : { name: oneLine(issuer), fingerprint: "" },
   };
   socket.once("close", certificates.opened(presented, Date.now()));
+}
+
+/** Keeps the socket in `logins` until it closes, under the address and the name that its requests will have. */
+export function trackLogin(socket: TLSSocket, logins: HttpLogins): void {
+  const [leaf] = socket.destroyed ? [] : presentedChain(socket);
+  if (leaf === undefined) return;
+  const host = canonicalAddress(socket.remoteAddress ?? "@");
+  const address = socket.remotePort === undefined ? host : joinHostPort(host, socket.remotePort);
+  socket.once("close", logins.opened({ address, commonName: commonNameOf(leaf) }, leaf.x509.subject ?? ""));
 }
 
 /** Node has no text for an empty subject. */

@@ -27,10 +27,11 @@ import { disallowed, misplaced, revoked, type ShownCertificate } from "../../tls
 import { openSslCiphers } from "../../tls/cipher-suites.js";
 import type { ClientCertificates } from "../../tls/client-certificates.js";
 import { handshakeFault } from "../../tls/handshake-faults.js";
+import type { HttpLogins } from "../../tls/http-logins.js";
 import type { PeerTls } from "../network/peer-http.js";
 import { checkAuthorityKeySizes, checkOwnKeySize } from "./key-size-check.js";
 import { OpenConnections } from "./open-connections.js";
-import { trackCertificate } from "./presented-certificate.js";
+import { trackCertificate, trackLogin } from "./presented-certificate.js";
 import { RevocationFile } from "./revocation-file.js";
 import { WatchedFiles } from "./watched-files.js";
 
@@ -124,6 +125,7 @@ export interface GuardOptions {
   readonly checksAddress: boolean;
   /** Keeps the certificates of the clients that are admitted. */
   readonly certificates?: ClientCertificates;
+  readonly logins?: HttpLogins;
 }
 
 /**
@@ -169,6 +171,7 @@ export function tlsGuard(files: TlsFiles, env: TlsEnv, options: GuardOptions): T
       }
       open?.add(socket, trust());
       if (options.certificates !== undefined) trackCertificate(socket, trust(), options.certificates);
+      if (options.logins !== undefined) trackLogin(socket, options.logins);
       return true;
     },
     handshakeFailed,
@@ -268,6 +271,19 @@ function dialTls(files: TlsFiles, context: SecureContextOptions): DialTls {
   };
 }
 
+/**
+ * Closes a connection to a peer whose certificate is revoked, at its handshake or later. etcd checks only incoming ones, and
+ * so goes on sending its data to whoever holds a revoked key at a member's address.
+ */
+function outgoingRevocations(files: TlsFiles): PeerTls["dialled"] {
+  if (files.crlFile === "") return () => {};
+  const trust = trustSource(files);
+  const open = new OpenConnections(new RevocationFile(files.crlFile), (socket, error) => {
+    socket.destroy(new Error(error));
+  });
+  return (socket) => socket.once("secureConnect", () => open.addAndCheck(socket as TLSSocket, trust()));
+}
+
 /** Both roles of a member among its peers; undefined when no certificate is configured. */
 export function peerTls(config: MemberConfig, env: TlsEnv): PeerTls | undefined {
   const files = config.peerTls;
@@ -275,6 +291,7 @@ export function peerTls(config: MemberConfig, env: TlsEnv): PeerTls | undefined 
   return {
     server: serverTls(files, config),
     client: clientTls(files, config),
+    dialled: outgoingRevocations(files),
     guard: tlsGuard(files, env, { endpoint: "peer", checksAddress: !files.skipClientSanVerification }),
   };
 }
