@@ -312,12 +312,15 @@ describe("the only founder of three members", () => {
     expect(await scenario.startsWithin(a, 15_000)).toBe(false);
   });
 
-  test("is reported by both sides when the cluster that it could not reach returns", async () => {
+  test("founds no cluster while it is cut off, and is reported by both sides if a lower size lets it", async () => {
     const [scenario, a, b] = await three("one-url");
     scenario.isolate(a);
     scenario.mount(a);
     scenario.start(a);
+    expect(await scenario.startsWithin(a, 20_000)).toBe(false);
+    a.clusterSize = 1;
     await scenario.until("a second cluster", 20_000, () => a.serving);
+    a.clusterSize = 3;
     scenario.cluster.fabric.heal();
     await scenario.run(2000);
     expect([rivalsOf(a)[0], rivalsOf(b), (await scenario.put(b)).kind]).toEqual([
