@@ -135,6 +135,7 @@ async function save(env: ToolEnv, { args, flags, io }: Invocation): Promise<void
     scratchDirectory: `${file}.tmp`,
     ignoresLog: flags.bool("without-wal"),
     isReadOnly: true,
+    appliesWholeLog: true,
   };
   await refuseOutvoted(env, member.config.dataDir);
   const output = await io.openOutput(file);

@@ -34,6 +34,8 @@ const withoutLog = { ignoresLog: true, prepare: expect.unreachable };
 test.each([
   ["our database", 3, { ours: 3, log: false }, withoutLog],
   ["our database and the committed entries", 7, { ours: 3, log: { commit: 7 } }, {}],
+  ["our database and the whole log", 9, { ours: 3, log: { commit: 7 } }, { isReadOnly: true, appliesWholeLog: true }],
+  ["Go's database and the whole log", 9, { go: 4, log: { commit: 7 } }, { isReadOnly: true, appliesWholeLog: true }],
   ["Go's database", 4, { go: 4 }, withoutLog],
   ["Go's database and the log", 9, { go: 4 }, {}],
   ["Go's database, which is ahead of ours", 4, { ours: 3, go: 4 }, withoutLog],

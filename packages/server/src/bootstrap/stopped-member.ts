@@ -6,6 +6,7 @@
 
 import { limits } from "@etcd-ts/api";
 import { decodeMetadata } from "@etcd-ts/api/etcdserverpb";
+import type { Entry } from "@etcd-ts/raft";
 import type { Membership, RestoringIndex } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
@@ -44,6 +45,11 @@ export interface StoppedMember {
   readonly rows?: RestoringIndex | undefined;
   /** Changes the state before the image is made. It is not called when the log is ignored. */
   readonly prepare?: (backend: BufferedBackend, state: MemberState, memberId: bigint) => void;
+  /**
+   * Also applies the entries that are not known to be committed, because they may have been acknowledged. It needs
+   * `isReadOnly`, and the image is only for a new cluster: the member's own cluster may replace those entries.
+   */
+  readonly appliesWholeLog?: boolean;
 }
 
 /** The log is ignored, and the database has applied nothing. */
@@ -61,8 +67,20 @@ export function withStoppedMember<Result>(
   member: StoppedMember,
   use: UseOfData<Result>,
 ): Promise<Result> {
-  return withState(env, member, async (backend, state, memberId) => {
-    if (memberId !== undefined) member.prepare?.(backend, state, memberId);
+  return withState(env, member, async (backend, state, log) => {
+    const uncommitted = log?.uncommitted ?? [];
+    if (member.appliesWholeLog === true) {
+      for (const entry of uncommitted) {
+        applyEntry(entry, backend, state);
+        if (backend.isCongested) await backend.whenRelieved();
+      }
+    } else if (uncommitted.length > 0) {
+      env.logger.log("warn", "left out the last entries of the log, which this member does not know to be committed", {
+        "number-of-entries": uncommitted.length,
+        advice: 'they may have been acknowledged; "etcdutl snapshot save" includes them',
+      });
+    }
+    if (log !== undefined) member.prepare?.(backend, state, log.memberId);
     followClusterVersion(backend, state);
     await backend.flush();
     const pinned = await backend.pinDurable(state.machine.applied.index);
@@ -83,10 +101,16 @@ export function checkStoppedMember(
   return withState(env, { ...member, scratchDirectory: "", isReadOnly: true }, async () => {});
 }
 
+interface AppliedLog {
+  readonly memberId: bigint;
+  /** The last entries, which are not known to be committed, and are not applied. */
+  readonly uncommitted: readonly Entry[];
+}
+
 type UseOfState<Result> = (
   backend: BufferedBackend,
   state: MemberState,
-  memberId: bigint | undefined,
+  log: AppliedLog | undefined,
 ) => Promise<Result>;
 
 async function withState<Result>(
@@ -193,45 +217,42 @@ async function withDatabase<Result>(
     const state = restoreState(env, config, { backend, assigned: undefined, rows });
     refuseNewerData(backend, state.membership);
     const facts = databaseFacts(found, backend, state.membership);
-    let memberId: bigint | undefined;
-    if (walDirectory !== undefined) memberId = await applyLog(env, walDirectory, backend, state, facts);
+    let log: AppliedLog | undefined;
+    if (walDirectory !== undefined) log = await applyLog(env, walDirectory, backend, state, facts);
     else if (facts.applied.index === 0) {
       const advice = "if the member was stopped during its first start, start it, and stop it once it is ready";
       throw new EmptyDatabaseError(`${facts.description} has applied no entry: it is empty; ${advice}`);
     }
     await backend.flush();
-    return await use(backend, state, memberId);
+    return await use(backend, state, log);
   } finally {
     await backend.close();
   }
 }
 
-/** Applies the committed entries of the log that the database does not have. Returns the id of the member. */
+/** Applies the committed entries of the log that the database does not have. */
 async function applyLog(
-  { disk, digest, logger }: OfflineEnv,
+  { disk, digest }: OfflineEnv,
   directory: string,
   backend: BufferedBackend,
   state: MemberState,
   facts: DatabaseFacts,
-): Promise<bigint> {
+): Promise<AppliedLog> {
   const { applied } = facts;
   const { mark, read, check } = await findMatchingRecord({ disk, digest }, directory, facts);
   const segments = segmentsFrom(directory, await listSegments(disk, directory), mark.index);
   const log = await readLog(disk, digest, directory, segments, mark, read);
   check(log);
   const { entries, hardState } = log;
+  const memberId = decodeMetadata(log.metadata).nodeId;
   for (const entry of entries.filter(({ index }) => index > applied.index)) {
     // What the only voter has written is committed, whether or not its hard state says so yet.
     const voters = state.membership.members().filter(({ isLearner }) => !isLearner);
     if (entry.index > hardState.commit && voters.length !== 1) {
-      logger.log("warn", "left out the last entries of the log, which this member does not know to be committed", {
-        "number-of-entries": entries.filter(({ index }) => index >= entry.index).length,
-        advice: 'they may have been acknowledged; "etcdutl salvage" includes them',
-      });
-      break;
+      return { memberId, uncommitted: entries.filter(({ index }) => index >= entry.index) };
     }
     applyEntry(entry, backend, state);
     if (backend.isCongested) await backend.whenRelieved();
   }
-  return decodeMetadata(log.metadata).nodeId;
+  return { memberId, uncommitted: [] };
 }
