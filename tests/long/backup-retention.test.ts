@@ -20,13 +20,14 @@ async function removedAfterDays(...days) {
 }
 
 test("a timer that is the only writer expires its encrypted files, but not behind a damaged one", async () => {
-  expect(await removedAfterDays(0, 1, 10)).toEqual([0, 0, 1]);
+  // The first pause of ten days may be a step of the clock.
+  expect(await removedAfterDays(0, 1, 10, 10)).toEqual([0, 0, 0, 1]);
   const path = join(
     store,
     readdirSync(store).findLast((name) => name.includes("-full-")),
   );
   writeFileSync(path, readFileSync(path).subarray(0, -1));
-  expect(await removedAfterDays(10, 10)).toEqual([0, 2]);
+  expect(await removedAfterDays(10, 10, 10)).toEqual([1, 0, 2]);
 });
 
 test("a manual backup beside an earlier release's encrypted history removes nothing until it is alone", async () => {
@@ -43,7 +44,7 @@ test("a manual backup beside an earlier release's encrypted history removes noth
   }
   expect([counts, await removedAfterDays(10, 10)]).toEqual([
     [0, 0, 0, 0],
-    [0, 4],
+    [0, 3],
   ]);
 });
 
@@ -64,8 +65,8 @@ describe("of an earlier release's encrypted history", () => {
       [0, 2, 1],
       [6, 3],
     ]);
-    await removedAfterDays(30);
-    expect(await fullCounts()).toEqual([1, 2]);
+    await removedAfterDays(30, 30);
+    expect(await fullCounts()).toEqual([1, 3]);
   });
 
   test("a timer waits where the files show a longer retention", async () => {

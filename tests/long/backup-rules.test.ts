@@ -466,7 +466,7 @@ describe("the store's record", () => {
   test("a manual backup applies the member's retention, and not its own default", async () => {
     const member = await shipperOf(subject, { keptMs: 30 * day });
     await member.ship().then(member.close);
-    expect(await removedAfterDays(1, 10, 10, 15)).toEqual([0, 0, 0, 1]);
+    expect(await removedAfterDays(1, 10, 10, 15, 15)).toEqual([0, 0, 0, 0, 1]);
   });
 
   test("no backup writes in clear into an encrypted store", async () => {

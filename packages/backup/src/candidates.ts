@@ -4,6 +4,7 @@ import type { FileHeader, Position } from "@etcd-ts/api/backuppb";
 import { isLater, type NamedFile } from "./backup-file.js";
 import { type History, mayBeOfCluster } from "./catalogue.js";
 import { ancestryOf } from "./current/inferred.js";
+import { readSignOfLife } from "./current/objects.js";
 import { causeOf, isInLine, readStanding, type Standing } from "./current/standing.js";
 import { type EndFacts, isEmpty, type Lineage } from "./lineage.js";
 import type { Signal } from "./object-store.js";
@@ -77,7 +78,7 @@ const headerCountMax = 16;
 export function survey(
   repository: Repository,
   openMember: () => Promise<SourceMember>,
-  writer: Writer,
+  given: Writer,
   signal: Signal,
 ): Promise<Survey> {
   return withStableListing(repository, async () => {
@@ -85,6 +86,9 @@ export function survey(
     const standing = await readStanding(repository, signal);
     const { histories, current } = standing;
     const member = await openMember();
+    const predecessor =
+      given.predecessor ?? (await snapshotPredecessor(repository, { standing, member, writer: given }, signal));
+    const writer = { ...given, predecessor };
     // A restored cluster may begin a history in the store that it was restored from, although it has a new id.
     const isRestored = histories.some(({ id }) => id === writer.predecessor);
     const isReplacing = replacesAll({ histories, writer });
@@ -108,6 +112,26 @@ export function survey(
     const late = candidates.filter((each) => judgeOrder(found, each).kind === "late");
     return { ...found, candidates: inOrderOfTrial([...candidates.filter((each) => !late.includes(each)), ...late]) };
   });
+}
+
+/**
+ * A snapshot file names no history. It is taken to come from the latest one in line, if the snapshot's cluster wrote that one, and
+ * has shown no life in it since the restore. A wrong clock can only leave the choice to the operator, or to the wait for silence.
+ */
+async function snapshotPredecessor(
+  repository: Repository,
+  { standing, member, writer }: Pick<Survey, "member" | "standing" | "writer">,
+  signal: Signal,
+): Promise<string | undefined> {
+  const { restoredAtMs = 0, restoredMemberIds = [] } = writer;
+  const history = standing.histories.findLast(({ id }) => isInLine(standing, id));
+  if (history === undefined || history.id === writer.lastHistory || +history.newest.takenAt >= restoredAtMs)
+    return undefined;
+  if (((await readSignOfLife(repository.store, history.id, signal))?.timeMs ?? 0) >= restoredAtMs) return undefined;
+  if (history.clusterId === member.source.clusterId) return history.id;
+  // A restore with other flags gives the cluster another id.
+  const header = await firstHeader(repository, history.files.toReversed(), signal);
+  return header !== undefined && restoredMemberIds.includes(header.memberId) ? history.id : undefined;
 }
 
 /** Whether the operator has given up every history of the store, and the member has written none of them. */

@@ -9,6 +9,8 @@ export interface Stamp {
   readonly revision: number;
   /** The time in a file's name, which may be well after the position was reached. Others are the member's own, and prompt. */
   readonly isOfFile: boolean;
+  /** The member was catching up. */
+  readonly isLate?: boolean | undefined;
 }
 
 /** Times are noted once a second, so a smaller step changes nothing. */

@@ -7,7 +7,7 @@ import { filesOf, type History, mayBeOfCluster } from "./catalogue.js";
 import type { ObjectStore } from "./object-store.js";
 import { readRetention, writeRetention } from "./records.js";
 import type { Repository } from "./repository.js";
-import { decideRetention, expiriesOf, type RetentionFacts, retentionUnder } from "./retention.js";
+import { decideRetention, expiriesOf, type RetentionFacts, retentionTime, retentionUnder } from "./retention.js";
 
 /** A new history takes its retention from at most this many earlier ones. */
 const inheritedCountMax = 8;
@@ -68,20 +68,30 @@ export async function removeExpiredBefore(
   let removed = 0;
   for (const other of histories.filter(({ id, newest }) => follows.includes(id) && newest.takenAt <= beganAt)) {
     const { keptMs: own = keptMs } = await readRetention(repository.store, other.id, signal);
-    removed += await removeExpired(repository, other, own === 0 ? 0 : Math.max(own, keptMs), signal);
+    removed += await removeExpired(repository, other, own === 0 ? 0 : Math.max(own, keptMs), signal, {
+      followedBy: history,
+    });
   }
   return removed;
 }
 
-/** Returns how many full backups were removed. `remove` returns false to leave the rest for later. */
+interface RemovalOptions {
+  /** It returns false to leave the rest for later. */
+  readonly remove?: (file: NamedFile) => Promise<unknown>;
+  /** The history in which the writer has gone on. */
+  readonly followedBy?: History;
+}
+
+/** Returns how many full backups were removed. */
 export async function removeExpired(
   repository: Repository,
   history: History,
   keptMs: number,
   signal: CancelSignal | undefined,
-  remove: (file: NamedFile) => Promise<unknown> = (file) => repository.remove(file, signal),
+  { remove = (file) => repository.remove(file, signal), followedBy }: RemovalOptions = {},
 ): Promise<number> {
-  for (const { successor, files, fullCount } of expiriesOf(history, keptMs, Date.now())) {
+  const nowMs = retentionTime(followedBy ? [history, followedBy] : [history], keptMs, Date.now());
+  for (const { successor, files, fullCount } of expiriesOf(history, keptMs, nowMs)) {
     if ((await repository.damageOfFull(successor, signal)) !== undefined) continue;
     const needed = new Set([successor, ...history.chains.slice(-1)].flatMap(filesOf));
     assert(!files.some((file) => needed.has(file)), "the retention keeps the verified chain and the last one");

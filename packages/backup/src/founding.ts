@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { type History, highestRevisionIn, lastFileOf } from "./catalogue.js";
-import { replaces } from "./current/inferred.js";
+import { ancestryOf, replaces } from "./current/inferred.js";
 import { readOrigin } from "./current/objects.js";
 import { defaultHistory, readStanding, type Standing } from "./current/standing.js";
 import { BackupError } from "./error.js";
@@ -61,6 +61,29 @@ export async function findFoundingBackup(repository: Repository, choice: Foundin
   const facts = [history.id, index ?? 0, revision, isSecret ? 0 : hash];
   const fingerprint = createHash("sha256").update(facts.join(" ")).digest("hex").slice(0, 32);
   return { point, fingerprint, highestRevision: highestRevisionIn(histories) };
+}
+
+/**
+ * A `--restore-from` that names another store than the founder's own may be left over from a restore, after which the cluster
+ * has gone on in its own store. Rejects with `BackupError` then. `own` is what that store holds.
+ */
+export async function refuseEarlierStore(
+  source: Repository,
+  { history }: FoundRestorePoint,
+  own: Standing,
+  abandoned: readonly string[],
+): Promise<void> {
+  const { current, histories } = own;
+  if (current === undefined || abandoned.includes(current.id) || !ancestryOf(current, histories).has(history.id))
+    return;
+  // The source is the same store or a copy of it, and `refuseStaleChoice` has judged the flags.
+  if ((await source.histories()).some(({ id }) => id === current.id)) return;
+  const { last, takenAt } = current.newest;
+  throw new BackupError(
+    `history ${history.id} was restored before, and the cluster has gone on in its own backup store, in history ${current.id}, ` +
+      `up to revision ${last} at ${takenAt.toISOString()}; to restore that, set --restore-from to that store; ` +
+      `to go back deliberately, add --abandon-history=${current.id}`,
+  );
 }
 
 /** Leases, users and roles of a history's last revision can still change. */

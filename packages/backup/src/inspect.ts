@@ -7,6 +7,7 @@ import { type BackupFile, comparePlaces, covers, endOf, isLater, nameOf, totalBy
 import { type Chain, filesOf, type History, lastFileOf, mayBeOfCluster, missingBetween } from "./catalogue.js";
 import { notHashed, peekHeader } from "./changes-file.js";
 import { openChecked, openUnchecked } from "./checksum.js";
+import { missingEndOf } from "./current/missing-end.js";
 import { readSignOfLife } from "./current/objects.js";
 import { chooseHistory, readStanding } from "./current/standing.js";
 import { EncryptedFileError, isUnreadable, UnreadableFileError } from "./error.js";
@@ -34,10 +35,7 @@ export interface HistoryReport {
   readonly writer?: string | undefined;
   /** When the cluster was last seen alive, by the writer's clock. */
   readonly aliveAt?: Date | undefined;
-  /**
-   * The cluster's revision at `aliveAt`, if the files end before it. That is no problem in itself, because every backup lags.
-   * But it is the only trace of newest files that were deleted.
-   */
+  /** The cluster's revision at `aliveAt`, if the files end before it. That is no problem, because every backup lags. */
   readonly unsavedRevision?: number | undefined;
   /** The history that this one comes from by a restore, a forced start or lost proof. */
   readonly predecessor?: string | undefined;
@@ -118,7 +116,9 @@ async function inspect(
     const report = await inspection.run(checkFile, checkChain);
     const status = history === current ? "current" : undecided.includes(history) ? "undecided" : undefined;
     const writer = await writerIn(backups, history, signal);
-    reports.push({ ...report, sizeBytes: totalBytesOf(history.files), ...(status && { status }), ...writer });
+    const missingEnd = await missingEndOf(backups, history, signal);
+    const problems = missingEnd === undefined ? report.problems : [...report.problems, missingEnd];
+    reports.push({ ...report, problems, sizeBytes: totalBytesOf(history.files), ...(status && { status }), ...writer });
   }
   return reports;
 }

@@ -99,7 +99,8 @@ export async function momentAtTime(
   const timestamps = headers.flatMap((each) => each?.timestamps ?? []);
   const withCandidates = (moment: KnownMoment): KnownMoment => {
     const bounds = headers.flatMap((each) => (each ? [lastCandidateIn(each, moment, +time)] : []));
-    const bound = Math.max(Math.min(next.last, ...bounds), isRepeated ? disputedRevision(header, moment, +time) : 0);
+    const disputed = isRepeated ? disputedRevision(header, moment, +time) : 0;
+    const bound = Math.max(Math.min(next.last, ...bounds), disputed, caughtUpRevision(stamps, moment));
     // A backup's own time names its state.
     const isExact = bound <= moment.revision || +time === +moment.time;
     return isExact ? moment : { ...moment, candidates: { first: moment.revision, last: bound } };
@@ -153,6 +154,13 @@ function disputedRevision(header: FileHeader | undefined, known: KnownMoment, ti
   return revisionAt(timeMs - 2 * resolutionMs) > known.revision ? revisionAt(timeMs) : 0;
 }
 
+/** If the revisions after `known` were applied by a member that was catching up, the last of them. Otherwise 0. */
+function caughtUpRevision(stamps: readonly Stamp[], known: KnownMoment): number {
+  const later = stamps.filter(({ revision, isOfFile }) => !isOfFile && revision > known.revision).sort(comparePlaces);
+  const firstPrompt = later.findIndex(({ isLate }) => isLate !== true);
+  return (firstPrompt < 0 ? later.at(-1) : later[firstPrompt - 1])?.revision ?? 0;
+}
+
 /** The last revision that the cluster may have had at a time after `known`, by the header of the file that follows. */
 function lastCandidateIn(header: FileHeader, known: KnownMoment, timeMs: number): number {
   const { journalId, timestamps, firstTimestamp, hashCompactRevision } = header;
@@ -192,8 +200,8 @@ async function stampsOf({ files, chains }: History, time: Date): Promise<readonl
       if (!isUnreadable(error)) throw error;
     });
     if (header !== undefined && isPolled(header)) polledFiles.add(file);
-    for (const { timeMs, position } of header?.timestamps.slice(0, -1) ?? []) {
-      if (position !== undefined) add(file, { timeMs, ...position, isOfFile: false });
+    for (const { timeMs, position, isLate } of header?.timestamps.slice(0, -1) ?? []) {
+      if (position !== undefined) add(file, { timeMs, ...position, isOfFile: false, isLate });
     }
   });
   for (const file of files.filter((each) => chained.has(each))) add(file, stampOf(file));

@@ -225,3 +225,19 @@ test("a time in backup format 1 can be restored although the next backup is dama
   const directory = await afterUpgrade(full(3), full(5, damaged), { kind: "state", first: 4, last: 5 });
   expect(await find(directory, { second: 30 })).toMatchObject({ revision: 3, approximate: allParts });
 });
+
+test.each([
+  ["on time", [false, false, false], undefined],
+  ["late", [true, true, false], { first: 3, last: 5 }],
+  ["late only after one that was on time", [false, true, true], undefined],
+])("the revisions that a time may mean if the next ones were applied %s", async (_, lates, expected) => {
+  const stamp = (second, revision, isLate) => ({
+    timeMs: 1000 * second,
+    position: { index: 10 * revision, revision },
+    isLate,
+  });
+  const timestamps = [...lates.map((isLate, i) => stamp(55 + i, 4 + i, isLate)), stamp(60, 6)];
+  const header = { journalId: 1n, firstTimestamp: stamp(1, 1), timestamps };
+  const point = await find(await directoryWith([full(3), changes(4, 6, { header })]), { second: 40 });
+  expect([point.revision, point.candidateRevisions]).toEqual([3, expected]);
+});

@@ -7,6 +7,7 @@ import { isLater } from "./backup-file.js";
 import { type Chain, type History, lastFileOf, lastRevision } from "./catalogue.js";
 import { ancestryOf } from "./current/inferred.js";
 import { markOf } from "./current/marks.js";
+import { missingEndOf } from "./current/missing-end.js";
 import { type Mark, readSignOfLife, type SignOfLife } from "./current/objects.js";
 import { chooseHistory, readStanding } from "./current/standing.js";
 import { BackupError, EncryptedFileError, isUnreadable } from "./error.js";
@@ -126,12 +127,13 @@ function highestRevisionOf({ files }: History): number {
 }
 
 async function search(
-  { store }: Repository,
+  repository: Repository,
   history: History,
   histories: readonly History[],
   wanted: number | undefined,
   time: Date | undefined,
 ): Promise<FoundRestorePoint> {
+  const { store } = repository;
   const directory = store.location;
   if (wanted !== undefined && time !== undefined) throw new BackupError("choose a revision or a time, not both");
   const moment = time && (await momentIn(history, histories, time, await readSignOfLife(store, history.id, undefined)));
@@ -171,9 +173,14 @@ async function search(
     const { candidates } = moment;
     return { ...best, candidateRevisions: candidates, warnings: [...best.warnings, candidatesText(candidates)] };
   }
-  const isLatest = wanted === undefined && moment === undefined;
-  if (best !== undefined)
-    return isLatest ? { ...best, warnings: [...best.warnings, ...laterThan(history, histories)] } : best;
+  if (best !== undefined) {
+    if (wanted !== undefined || moment !== undefined) return best;
+    const missingEnd = await missingEndOf(repository, history, undefined);
+    return {
+      ...best,
+      warnings: [...best.warnings, ...laterThan(history, histories), ...(missingEnd ? [missingEnd] : [])],
+    };
+  }
   const failure = await failureOf(directory, history, revision, causes);
   throw new BackupError(failure + adviceOnEarlier(history, histories, revision));
 }

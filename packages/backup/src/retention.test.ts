@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { fileNameOf } from "./backup-file.js";
 import { filesOf, historiesOf, lastFileOf } from "./catalogue.js";
-import { decideRetention, expiriesOf, hasOverdueFiles, retentionUnder } from "./retention.js";
+import { decideRetention, expiriesOf, hasOverdueFiles, retentionTime, retentionUnder } from "./retention.js";
 
 const day = 86_400_000;
 const [defaultMs, memberMs] = [7 * day, 30 * day];
@@ -176,4 +176,20 @@ test("a chain is overdue once its successor is older than the retention, and its
   expect([day - 1, day, 0].map((keptMs) => hasOverdueFiles(store.history, keptMs))).toEqual([true, false, false]);
   const expiries = [...expiriesOf(store.history, day - 1, store.nowMs)];
   expect(expiries.map(({ files }) => files.map(({ kind }) => kind))).toEqual([["changes", "state", "full"]]);
+});
+
+test.each([
+  ["a right clock", 0, 0, 22],
+  ["a clock that was set three days ahead", 3, 0, 21],
+  ["a clock that was set a year ahead", 365, 0, 21],
+  ["that clock, five days later", 365, 5, 26],
+  ["that clock, once the step is older than the retention", 365, 9, 396],
+])("the day of the oldest backup that a week's retention keeps with %s", (_, stepDays, laterDays, expected) => {
+  const store = new Store();
+  for (let days = 1; days <= 30 + laterDays; days++) {
+    store.nowMs += (days === 30 ? 1 + stepDays : 1) * day;
+    store.backUp({ writer: "earlier release", isFull: true });
+  }
+  const [{ successor }] = expiriesOf(store.history, defaultMs, retentionTime([store.history], defaultMs, store.nowMs));
+  expect(+successor.full.takenAt / day - 1000).toBe(expected);
 });

@@ -85,6 +85,21 @@ export function hasOverdueFiles(history: History, keptMs: number): boolean {
   return expiriesOf(history, keptMs, history.newest.takenAt.getTime()).next().done !== true;
 }
 
+/** Full backups are taken daily, so a cluster that changes has no longer pause between its files. */
+const pauseMsMax = 2 * 24 * 3_600_000;
+
+/**
+ * The time that the retention goes by. A clock that was set far ahead looks like a pause in the backups, so the longest pause that
+ * has ended within the retention period, or still lasts, does not count.
+ */
+export function retentionTime(histories: readonly History[], keptMs: number, nowMs: number): number {
+  const times = histories.flatMap(({ files }) => files.map(({ takenAt }) => +takenAt)).filter((ms) => ms < nowMs);
+  const pauseMs = [...times.sort((left, right) => left - right), nowMs]
+    .map((ms, i) => (ms >= nowMs - keptMs ? ms - (times[i - 1] ?? ms) : 0))
+    .reduce((longest, ms) => Math.max(longest, ms));
+  return pauseMs > pauseMsMax ? nowMs - pauseMs : nowMs;
+}
+
 /** Files that may be removed, provided that the full backup of `successor` is intact. */
 export interface Expiry {
   readonly successor: Chain;

@@ -136,7 +136,7 @@ async function take(
   const { keptMs, removed } = await applyRetention(repository, result, found, options);
   const status = await new HistoryKeeper(repository, {
     ...{ history: result.history, writer: writerText(options.member, member.source), signal },
-    ...{ isRepeated: writer.isRepeated, isFirst: histories.length === 0 },
+    ...{ isRepeated: writer.isRepeated, isFirst: histories.length === 0, storedRevision: result.revision },
     confirm: async () =>
       member.source.isCurrent || member.source.isLearner ? confirmedRevision(client, { signal, timeoutMs }) : undefined,
   }).settle();

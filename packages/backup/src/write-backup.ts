@@ -77,6 +77,7 @@ function describe(
 
 function headerOf(content: BackupContent, previous: Position | undefined): FileHeader {
   const { history, source, journal, takenAt, position, timeline, keyHash, proof } = content;
+  const last = { timeMs: takenAt.getTime(), position, isLate: false };
   const timestamps = (journal?.timestamps ?? []).filter(({ position: { index = 0 } = {} }) => {
     return (previous?.index ?? 0) < index && index <= position.index;
   });
@@ -90,8 +91,8 @@ function headerOf(content: BackupContent, previous: Position | undefined): FileH
     hash: keyHash.hash,
     hashCompactRevision: keyHash.compactRevision,
     uncertainties: timeline.uncertainties,
-    firstTimestamp: content.firstTimestamp ?? journal?.timestamps[0] ?? { timeMs: takenAt.getTime(), position },
-    timestamps: [...timestamps, { timeMs: takenAt.getTime(), position }],
+    firstTimestamp: content.firstTimestamp ?? journal?.timestamps[0] ?? last,
+    timestamps: [...timestamps, last],
     proof,
     keyedProof: undefined,
   };

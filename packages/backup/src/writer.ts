@@ -12,6 +12,10 @@ export interface Provenance {
   readonly predecessorRevision?: number | undefined;
   /** How far `predecessor` had come at the time of the restore. */
   readonly predecessorMark?: Mark | undefined;
+  /** When the cluster began with a restore, as a Unix time. A snapshot file names no `predecessor`. */
+  readonly restoredAtMs?: number | undefined;
+  /** The members in the snapshot file that this member was restored from. */
+  readonly restoredMemberIds?: readonly bigint[] | undefined;
   /** The history that the member has last backed this data directory up into. */
   readonly lastHistory?: string | undefined;
   /** The histories that the operator has given up for this cluster, with `--abandon-history`. */

@@ -62,7 +62,7 @@ function refuseLmdbFile(path: string): void {
   );
 }
 
-async function useImage<Result>(
+export async function useImage<Result>(
   { disk }: OfflineEnv,
   path: string,
   use: (image: ImageFile) => Promise<Result>,

@@ -1,3 +1,5 @@
+import { latin1FromBytes } from "@etcd-ts/api";
+import type { ImageFile } from "@etcd-ts/bbolt";
 import {
   badArguments,
   type Command,
@@ -16,9 +18,11 @@ import {
 import {
   checkStoppedMember,
   convertToGo,
+  eachRow,
   imageStatus,
   isDamage,
   liveDirectory,
+  openImage,
   parseUrlList,
   recordedDamage,
   restoreSnapshot,
@@ -30,7 +34,7 @@ import {
 import { parseInitialCluster } from "@etcd-ts/store";
 import { directoryFlags } from "./convert.js";
 import { directoriesOf } from "./data-directory.js";
-import { dataDirOf, withFile, withImage } from "./image.js";
+import { dataDirOf, useImage, withFile, withImage } from "./image.js";
 import { formatOf } from "./print.js";
 import { parentOf, type ToolEnv } from "./tool-env.js";
 
@@ -261,16 +265,19 @@ async function restore(env: ToolEnv, { args, flags, io }: Invocation): Promise<v
   };
   checkUrls(flags);
   await refuseOutvoted(env, dataDirOf(file));
-  const restoreFrom = async (path: string): ReturnType<typeof restoreSnapshot> => {
+  const restoreFrom = async (path: string) => {
     if (!isUrl && !(await env.disk.exists(path))) throw new Error(`open ${path}: no such file or directory`);
-    return restoreSnapshot(env, { ...options, file: path }).finally(() => bar?.end());
+    const result = await restoreSnapshot(env, { ...options, file: path }).finally(() => bar?.end());
+    return { ...result, memberIds: result.backup === undefined ? await useImage(env, path, memberIdsIn) : [] };
   };
-  const { revision, backup, bumpRevision, rows } = await withFile(env, file, flags, restoreFrom, [parentOf(dataDir)]);
+  const { revision, backup, bumpRevision, rows, memberIds } = await withFile(env, file, flags, restoreFrom, [
+    parentOf(dataDir),
+  ]);
   const restored = directoriesOf(dataDir, flags.string("wal-dir"));
   await checkRestored(env, { config: restored, rows }, file);
   if (flags.bool("for-go")) await convertToGo(env, restored);
-  else if (backup !== undefined)
-    await writeRestoredHistory(env.disk, `${dataDir}/member`, { ...backup, history: backup.history.id });
+  else if (backup === undefined) await writeRestoredHistory(env.disk, `${dataDir}/member`, { memberIds });
+  else await writeRestoredHistory(env.disk, `${dataDir}/member`, { ...backup, history: backup.history.id });
   for (const warning of backup?.warnings ?? []) env.logger.log("warn", warning, { revision });
   const fields = backup === undefined ? {} : backupFields(backup);
   // Go's etcdutl logs these lines too, and etcd's own tests wait for them.
@@ -280,6 +287,12 @@ async function restore(env: ToolEnv, { args, flags, io }: Invocation): Promise<v
   env.logger.log("info", "restored snapshot", { path: file, "data-dir": dataDir, revision, ...fields });
   if (backup !== undefined) io.out(summaryOf(backup));
   io.out(`${revisionText(bump, revision, bumpRevision)}\n`);
+}
+
+async function memberIdsIn(image: ImageFile): Promise<readonly string[]> {
+  const ids: string[] = [];
+  await eachRow(image, await openImage(image), "members", (key) => void ids.push(latin1FromBytes(key)));
+  return ids;
 }
 
 type Bump = Parameters<typeof restoreSnapshot>[1]["bumpRevision"];

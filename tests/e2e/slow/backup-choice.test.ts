@@ -2,13 +2,14 @@
 
 import { cpSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { listBackups, Repository, takeBackup } from "@etcd-ts/backup";
+import { findRestorePoint, listBackups, Repository, takeBackup } from "@etcd-ts/backup";
 import { expect, test } from "vitest";
 import { stateOf } from "../../../harness/backups/state.js";
 import {
   backUp,
   key,
   put,
+  read,
   restored,
   root,
   store,
@@ -54,7 +55,7 @@ test("a copy that has missed the overwrites does not date a history's life befor
   expect(aliveAt).toEqual(ranges.at(-1).lastTime);
 });
 
-test("verify says how far the cluster had come when the newest files are gone", async () => {
+test("verify fails, and a restore warns, when the newest files are gone", async () => {
   const verify = async () =>
     (await runTool("etcdctl", "backup", "verify", store, "--identity-file", key.identityFile)).stdout;
   await put("a").then(() => backUp());
@@ -63,5 +64,9 @@ test("verify says how far the cluster had come when the newest files are gone", 
   expect(await verify()).not.toContain("do not reach");
   for (const name of readdirSync(store)) if (!name.startsWith(".") && !older.includes(name)) rmSync(join(store, name));
   const { revision } = (await subject.client.kv.get("b")).header;
-  expect(await verify()).toContain(`at revision ${revision}, which the backups do not reach`);
+  const problem = `the newest files are missing: the backups end at revision ${revision - 1}, but had reached revision ${revision}`;
+  await expect(verify()).rejects.toMatchObject({ code: 1, stdout: expect.stringContaining(`Problem: ${problem}`) });
+  expect((await read((backups) => findRestorePoint(backups, undefined))).warnings).toEqual([problem]);
+  await backUp();
+  expect(await verify()).not.toContain("Problem");
 });

@@ -65,6 +65,11 @@ export function groupsText(groups: readonly (readonly ReportedMember[])[]): stri
   return groups.map((group) => `(${group.map(nameOf).join(", ")})`).join(", ");
 }
 
+export function obstacleSentence({ kind, history }: Obstacle, name: string, words: DiagnosisWords): string {
+  if (kind.startsWith("restore-")) return words.foundRestoreFlags(name);
+  return kind === "other-store" ? words.foundOtherStore(name) : words.foundBackupNotCurrent(name, history);
+}
+
 export function obstacleStep(
   { kind, history }: Obstacle,
   { steps }: DiagnosisWords,
@@ -72,6 +77,7 @@ export function obstacleStep(
   if (kind === "restore-choice") return { text: steps.removeRestoreChoice, commands: [] };
   if (kind === "restore-store") return { text: steps.correctRestoreStore, commands: [] };
   if (kind === "restore-identity") return { text: steps.correctRestoreIdentity, commands: [] };
+  if (kind === "other-store") return { text: steps.shareStore, commands: [] };
   if (kind === "waiting") return { text: steps.awaitHistory, commands: [] };
   // The cluster report needs no sign-in, so it does not have the location.
   const store = `"\${BACKUP_URL:?}"`;

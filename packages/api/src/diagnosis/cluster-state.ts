@@ -148,12 +148,18 @@ export interface BackupView {
           | "not-current"
           | "restore-choice"
           | "restore-store"
-          | "restore-identity";
+          | "restore-identity"
+          /** The member follows, and its store does not show the leader's history. */
+          | "other-store";
         readonly history: string;
       }
     | undefined;
   /** Digests of `--backup-url` and `--backup-recipient`. */
   readonly settings?: { readonly store: string; readonly recipients: string } | undefined;
+  /** Of a leader whose continuous backup has begun. The id of its journal, in decimal digits, is in the files that it writes. */
+  readonly writer?: { readonly history: string; readonly journalId: string } | undefined;
+  /** How often a check of hashes has outvoted the member. */
+  readonly outvotedCount?: number | undefined;
   readonly failures: number;
   readonly revision: number;
   readonly bytes: number;

@@ -1,6 +1,6 @@
 /** A finding as a sentence. */
 
-import { groupsText } from "./backups.js";
+import { groupsText, obstacleSentence } from "./backups.js";
 import { type ClusterState, nameAndUrlOf, nameOf, type ReportedMember } from "./cluster-state.js";
 import type { Disagreement } from "./disagreements.js";
 import { type Finding, quorumOf } from "./findings.js";
@@ -65,8 +65,7 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
     case "backupLagging":
       return words.foundBackupLagging(name, Math.round(finding.seconds));
     case "backupNotRestored":
-      if (finding.obstacle.kind.startsWith("restore-")) return words.foundRestoreFlags(name);
-      return words.foundBackupNotCurrent(name, finding.obstacle.history);
+      return obstacleSentence(finding.obstacle, name, words);
     case "backupsDiffer":
       return words.foundBackupsDiffer(finding.flag, groupsText(finding.groups));
     case "backupFailing":

@@ -71,6 +71,8 @@ export const diagnosisWords = {
     `A restore would not take the backups of ${member} (history ${history}): they are not the current ones, or another history may have replaced them.`,
   foundRestoreFlags: (member: string): string =>
     `A restore with the flags of ${member} would not bring back the cluster's present state.`,
+  foundOtherStore: (member: string): string =>
+    `The leader's backups do not arrive in the store of ${member}, although both have the same --backup-url. A restore from that store would give old data or none.`,
   foundBackupsDiffer: (flag: string, groups: string): string =>
     `These groups of members differ in ${flag}: ${groups}. The backups therefore depend on who leads. Give all members the same value.`,
   foundBackupFailing: (member: string): string => `The last scheduled backup of ${member} failed. Its log says why.`,
@@ -230,6 +232,8 @@ export const diagnosisWords = {
       "If this cluster is a drill or a copy, give it another backup location. If it has lost its data, restore a backup (docs/operations/restore.md). Only if it has the data that you want to keep, set BACKUP_URL to its --backup-url or --backup-dir, and make its history current:",
     removeRestoreChoice:
       "Remove --restore-history, --restore-revision and --restore-time, and restart the members one at a time.",
+    shareStore:
+      "Make --backup-url lead to the same storage on every machine. For a directory, check that it is mounted, also on the leader.",
     correctRestoreStore: "Set --restore-from to the --backup-url, or remove it, and restart the members one at a time.",
     correctRestoreIdentity:
       "Put the private key of a --backup-recipient into the --restore-identity-file, or remove that flag.",

@@ -1812,17 +1812,21 @@ export interface Timestamp {
   /** Milliseconds since the Unix epoch. */
   readonly timeMs: number;
   readonly position: Position | undefined;
+  /** The member was catching up, so the cluster may have reached the position at any time since the previous timestamp. */
+  readonly isLate: boolean;
 }
 
 export interface TimestampInit {
   readonly timeMs?: number | undefined;
   readonly position?: PositionInit | undefined;
+  readonly isLate?: boolean | undefined;
 }
 
 export function createTimestamp(fields: TimestampInit = {}): Timestamp {
   return {
     timeMs: fields.timeMs ?? 0,
     position: fields.position === undefined ? undefined : createPosition(fields.position),
+    isLate: fields.isLate ?? false,
   };
 }
 
@@ -1837,6 +1841,7 @@ export function readTimestamp(bytes: Uint8Array, start: number, end: number): Ti
   let timeMs: number = 0;
   let positionStart = -1;
   let positionEnd = -1;
+  let isLate: boolean = false;
   let twice = false;
   let seen = 0;
   let repeated = 0;
@@ -1860,6 +1865,12 @@ export function readTimestamp(bytes: Uint8Array, start: number, end: number): Ti
         positionStart = cursor;
         pos = positionEnd += cursor;
         break;
+      case 24: // is_late = 3
+        repeated |= seen & 2;
+        seen |= 2;
+        isLate = readBool(bytes, pos, end);
+        pos = cursor;
+        break;
       default:
         pos = skipField(bytes, tag, pos, end);
     }
@@ -1869,6 +1880,7 @@ export function readTimestamp(bytes: Uint8Array, start: number, end: number): Ti
   return {
     timeMs,
     position: positionStart < 0 ? undefined : readPosition(bytes, positionStart, positionEnd),
+    isLate,
   };
 }
 
@@ -1885,6 +1897,8 @@ export function sizeTimestamp(message: TimestampInit): number {
   if (timeMs !== undefined && timeMs !== 0) size += 1 + sizeNumber(timeMs);
   const position = message.position;
   if (position !== undefined) size += 1 + sizeLengthPrefixed(sizePosition(position));
+  const isLate = message.isLate;
+  if (isLate === true) size += 1 + 1;
   return size;
 }
 
@@ -1902,6 +1916,11 @@ export function encodeTimestamp(message: TimestampInit, target: Uint8Array, offs
     const end = encodePosition(position, target, at + 1);
     target[at] = end - at - 1;
     at = end;
+  }
+  const isLate = message.isLate;
+  if (isLate === true) {
+    target[at++] = 24;
+    target[at++] = 1;
   }
   checkFits(target, at);
   return at;

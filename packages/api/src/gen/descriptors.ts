@@ -124,6 +124,7 @@ export const messageDescriptors: Readonly<Record<string, MessageDescriptor>> = {
   "backuppb.Timestamp": [
     { name: "time_ms", jsonName: "timeMs", property: "timeMs", number: 1, kind: "int64" },
     { name: "position", jsonName: "position", property: "position", number: 2, kind: "message", presence: true, type: "backuppb.Position" },
+    { name: "is_late", jsonName: "isLate", property: "isLate", number: 3, kind: "bool" },
   ],
   "backuppb.KeyRecord": [
     { name: "main", jsonName: "main", property: "main", number: 1, kind: "int64" },

@@ -222,7 +222,8 @@ export class Attacher {
       const { finding, isConclusive } = await replay(witness, position, header, since, this.#pacer);
       candidate.known = finding;
       if (finding.kind === "contradicts") continue;
-      if (!isConclusive || !canResume(candidate, this.#snapshot.isStarted ? Number.POSITIVE_INFINITY : 0)) break;
+      const isProven = isConclusive || (header !== undefined && header.journalId === this.#options.leaderJournalId);
+      if (!isProven || !canResume(candidate, this.#snapshot.isStarted ? Number.POSITIVE_INFINITY : 0)) break;
       return { ...unchanged(history, header?.proof), revision: position.revision };
     }
     const saved = await this.#snapshot.of(journal?.id);

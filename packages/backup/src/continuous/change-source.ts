@@ -26,7 +26,7 @@ export class FullBackupNeeded extends BackupError {}
 
 /** The journal of an etcd-ts member has every change. `first` is its first timestamp, if it has one yet. */
 export function journalSource(member: SourceMember, journalId: bigint, first: Timestamp | undefined): ChangeSource {
-  const firstTimestamp = first ?? { timeMs: Date.now(), position: undefined };
+  const firstTimestamp = first ?? { timeMs: Date.now(), position: undefined, isLate: false };
   return {
     journalId,
     after: async (position) => {

@@ -102,6 +102,11 @@ export class ContinuousBackup {
     return step;
   }
 
+  /** The next shipment begins with a full backup, so that nothing after it rests on the earlier files. */
+  requestFull(reason: string): void {
+    this.#fullReason ??= reason;
+  }
+
   /** Resolves when the merging, full backup and retention that the last shipment began have ended. */
   async settled(): Promise<void> {
     await Promise.all([this.#merging, this.#maintaining, this.#checking]);
@@ -326,7 +331,9 @@ export class ContinuousBackup {
     const reason = this.#reasonForFull(history);
     if (reason !== undefined) return this.#takeFull(attachment, histories, reason);
     if (this.#remover.isPaused) return;
-    await removeExpired(this.#repository, history, keptMs ?? 0, signal, (file) => this.#remover.remove(file, signal));
+    await removeExpired(this.#repository, history, keptMs ?? 0, signal, {
+      remove: (file) => this.#remover.remove(file, signal),
+    });
   }
 
   /** An idle cluster uploads nothing, so only the listing shows that its store is still there. */

@@ -38,6 +38,8 @@ export interface ContinuousOptions extends Provenance {
   readonly newHistory?: NewHistoryPolicy | undefined;
   /** Whether another member leads by now. That one begins a history if the cluster needs one. */
   isDeposed?(): boolean;
+  /** The id of the journal of a leader that this process has followed. The member has all that this leader has shipped. */
+  readonly leaderJournalId?: bigint | undefined;
   /** The backup counts as caught up only while a restore with these settings would take it. */
   readonly restoreSettings?: RestoreSettings | undefined;
   /** The number of milliseconds between two shipments. Default: one second. */

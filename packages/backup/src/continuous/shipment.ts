@@ -91,7 +91,7 @@ export class Shipment {
     if (advance === undefined) return undefined;
     const { end, uncertainties } = advance;
     // The file's time is after the reading, so that nothing in the file is later than its time.
-    const timestamps = [...advance.timestamps, { timeMs: Date.now(), position: end }];
+    const timestamps = [...advance.timestamps, { timeMs: Date.now(), position: end, isLate: false }];
     await this.#buffer.reach(end.revision, timeoutMs, pacer);
     const { clusterId, memberId } = member.source;
     const origin = { clusterId, history, memberId, journalId: source.journalId };

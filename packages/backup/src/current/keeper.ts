@@ -37,6 +37,8 @@ export interface KeeperOptions {
   readonly isRepeated: boolean;
   /** Whether the writer has begun the history in an empty store. */
   readonly isFirst?: boolean | undefined;
+  /** The last revision that the writer has stored. Its reviews find later ones. */
+  readonly storedRevision?: number | undefined;
   /** Resolves to the cluster's revision, or to undefined if the member has no quorum. */
   confirm(): Promise<number | undefined>;
   readonly signal: CancelSignal | undefined;
@@ -124,10 +126,12 @@ export class HistoryKeeper {
   #shownAt = Number.NEGATIVE_INFINITY;
   #reviewAt = Number.NEGATIVE_INFINITY;
   #wasOvertaken = false;
+  #storedRevision: number;
 
   constructor(repository: Repository, options: KeeperOptions) {
     this.#repository = repository;
     this.#options = options;
+    this.#storedRevision = options.storedRevision ?? 0;
   }
 
   get isReviewDue(): boolean {
@@ -143,7 +147,8 @@ export class HistoryKeeper {
       const revision = await confirm();
       throwIfAborted(signal);
       if (revision === undefined) return false;
-      await showLife(this.#repository.store, history, { writer, isRepeated, revision, timeMs }, signal);
+      const sign = { writer, isRepeated, revision, timeMs, storedRevision: this.#storedRevision };
+      await showLife(this.#repository.store, history, sign, signal);
       isShown = true;
       return true;
     } finally {
@@ -196,6 +201,7 @@ export class HistoryKeeper {
     const { history: id, signal } = this.#options;
     const own = standing.histories.find((history) => history.id === id);
     if (own === undefined) return false;
+    this.#storedRevision = Math.max(this.#storedRevision, own.newest.last);
     const { kind } = judgeReview(standing, own, this.#options);
     if (kind === "nothing") return false;
     if (kind === "set-aside") return this.#setRivalsAside(standing);

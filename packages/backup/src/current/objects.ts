@@ -70,6 +70,8 @@ export interface SignOfLife {
   /** The cluster had no later revision at `timeMs`, a Unix time. No choice of a history depends on that time. */
   readonly revision: number;
   readonly timeMs: number;
+  /** The history's files had reached this revision before the sign was written. Releases before 2.0 do not record it. */
+  readonly storedRevision?: number | undefined;
 }
 
 /** Holds the facts that the object names in a listing encode. */
@@ -150,12 +152,17 @@ export async function readSignOfLife(
   history: string,
   signal: Signal,
 ): Promise<SignOfLife | undefined> {
-  const { token, writer, isRepeated, revision, timeMs } = await readFields(store, `.${history}-alive`, signal);
+  const { token, writer, isRepeated, revision, timeMs, storedRevision } = await readFields(
+    store,
+    `.${history}-alive`,
+    signal,
+  );
   if (typeof token !== "string" || !/^[0-9a-f]+$/.test(token) || typeof writer !== "string") return undefined;
   if (typeof revision !== "number" || typeof timeMs !== "number" || Number.isNaN(+new Date(timeMs))) return undefined;
   // The name is printed on terminals.
   const printable = writer.slice(0, writerLengthMax).replace(/\p{C}/gu, "?");
-  return { token, writer: printable, isRepeated: isRepeated === true, revision, timeMs };
+  const stored = typeof storedRevision === "number" ? { storedRevision } : {};
+  return { token, writer: printable, isRepeated: isRepeated === true, revision, timeMs, ...stored };
 }
 
 export function showLife(

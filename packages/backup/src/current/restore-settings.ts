@@ -17,7 +17,7 @@ export interface RestoreSettings {
 export type SettingsFault = "restore-choice" | "restore-store" | "restore-identity";
 
 /** A copy of the store may be as far behind as `doctor` lets the backup be. */
-const copyLagMsMax = 60_000;
+export const copyLagMsMax = 60_000;
 
 export class SettingsCheck {
   readonly #repository: Repository;

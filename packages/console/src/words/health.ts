@@ -220,6 +220,11 @@ export const healthWords = {
     (member, history) => `恢复时不会使用 ${member} 的备份（历史 ${history}）：它不是当前历史，或可能已被另一历史取代。`,
   ),
   foundRestoreFlags: both(english.foundRestoreFlags, (member) => `按 ${member} 的参数恢复，无法得到集群的当前状态。`),
+  foundOtherStore: both(
+    english.foundOtherStore,
+    (member) =>
+      `leader 与 ${member} 的 --backup-url 相同，但 leader 的备份没有出现在该成员的存储中。从该存储恢复只能得到旧数据，或得不到数据。`,
+  ),
   foundBackupsDiffer: both(
     english.foundBackupsDiffer,
     (flag, groups) => `以下几组成员的 ${flag} 不同：${groups}。备份因此取决于谁是 leader。请为所有成员设置相同的值。`,
@@ -463,6 +468,7 @@ export const healthWords = {
       "如果此集群是演练或副本，请为它指定其他备份位置。如果它丢失了数据，请从备份恢复（docs/operations/restore.md）。仅当它拥有您要保留的数据时，才将 BACKUP_URL 设为其 --backup-url 或 --backup-dir，并将其历史设为当前历史：",
     removeRestoreChoice: "请删除 --restore-history、--restore-revision 和 --restore-time，并逐个重启成员。",
     correctRestoreStore: "请将 --restore-from 设为 --backup-url 的值或将其删除，并逐个重启成员。",
+    shareStore: "请让 --backup-url 在每台机器上都指向同一存储。若是目录，请检查它是否已挂载，leader 上也要检查。",
     correctRestoreIdentity: "请将某个 --backup-recipient 的私钥写入 --restore-identity-file，或删除该参数。",
     salvage:
       "没有其他投票成员可以提供数据。请停止所有成员，并对它们的全部数据目录运行 etcdutl salvage。然后在每个成员上恢复它生成的快照；如果备份丢失得更少，则恢复备份（docs/operations/salvage.md）。如果成员有 --wal-dir，请将其传给这两条命令，并在两者之间移走旧日志。",

@@ -28,7 +28,10 @@ const reminderMs = 30_000;
 
 const unreadable: Objection = {
   reason: "its backup store does not respond, and may have the backups of a cluster",
-  fields: { advice: "make the store readable; if this is certainly a new cluster, start it once without backups" },
+  fields: {
+    advice:
+      "mount the store, or make it readable and writable; if this is certainly a new cluster, start it once without backups",
+  },
 };
 
 /** A founder with `--restore-from` never starts empty, a member in memory is a new cluster at each start, and a replica founds none. */

@@ -25,7 +25,7 @@ function founder() {
     ...{ ...defaults, dataDir, restoreFrom, name: "m1", initialCluster: "m1=http://m1:1,m2=http://m2:1" },
     initialAdvertisePeerUrls: [{ text: "http://m1:1" }],
   };
-  const restore = (flags) => restoreFounder(env, { ...config, ...flags });
+  const restore = (flags) => restoreFounder(env, { ...config, ...flags }, async () => undefined);
   return { env, dataDir, restoreFrom, restore };
 }
 

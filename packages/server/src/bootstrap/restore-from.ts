@@ -5,7 +5,7 @@
  * restored different states are therefore different clusters, and refuse each other's messages.
  */
 
-import { findFoundingBackup, Repository } from "@etcd-ts/backup";
+import { findFoundingBackup, Repository, refuseEarlierStore, type Standing } from "@etcd-ts/backup";
 import { parsePastTime } from "@etcd-ts/cli";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import { checkedInitialCluster, newCluster } from "../config/initial-cluster.js";
@@ -18,8 +18,11 @@ import { Wal } from "../storage/wal/wal.js";
 import { type ExistingCluster, fetchClusters } from "./join.js";
 import { writeRestoredHistory } from "./restored-history.js";
 
+/** Resolves with undefined if the member has no other store than that of `--restore-from`, or cannot read it. */
+type ReadOwnStore = () => Promise<Standing | undefined>;
+
 /** Does nothing for a member that has data or joins a cluster. Rejects with `BootstrapError`. */
-export async function restoreFounder(env: Env, config: MemberConfig): Promise<void> {
+export async function restoreFounder(env: Env, config: MemberConfig, readOwnStore: ReadOwnStore): Promise<void> {
   const { disk, logger } = env;
   const { dataDir } = config;
   if (config.initialClusterState === "existing" || (await hasStarted(env, config))) {
@@ -32,7 +35,7 @@ export async function restoreFounder(env: Env, config: MemberConfig): Promise<vo
   if (lock === undefined) throw new BootstrapError(`data directory ${dataDir} is in use by another process`);
   try {
     // Another process may have finished before the lock was taken.
-    if (!(await hasStarted(env, config))) await restoreUnderLock(env, config);
+    if (!(await hasStarted(env, config))) await restoreUnderLock(env, config, readOwnStore);
     await disk.remove(lockPath);
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
@@ -57,7 +60,7 @@ async function hasStarted({ disk }: Env, { dataDir, walDir }: MemberConfig): Pro
   throw new BootstrapError(withAdvice(`--restore-from needs a member's complete data or none: ${finding}`, advice));
 }
 
-async function restoreUnderLock(env: Env, config: MemberConfig): Promise<void> {
+async function restoreUnderLock(env: Env, config: MemberConfig, readOwnStore: ReadOwnStore): Promise<void> {
   const { disk, logger } = env;
   const { name, dataDir, initialCluster } = config;
   const founders = {
@@ -88,13 +91,19 @@ async function restoreUnderLock(env: Env, config: MemberConfig): Promise<void> {
       const token = `${config.initialClusterToken}/${fingerprint}`;
       const { clusterId } = newCluster(env.digest, cluster, { name, token });
       const { revision, history, takenAt } = point;
-      const other = (await runningClusters(env, otherUrls, name)).find((each) => each.clusterId !== clusterId);
+      // Before the founders are asked again, so that one whose backups it shows is among them.
+      const own = await readOwnStore();
+      const founded = await runningClusters(env, otherUrls, name);
+      const other = founded.find((each) => each.clusterId !== clusterId);
       if (other !== undefined) {
         throw new Error(
           `another founder runs cluster ${hexId(other.clusterId)}, which was not founded from revision ${revision} of ` +
             `history ${history.id}; all founders must be empty and have the same settings, and the old cluster must be stopped`,
         );
       }
+      // A founder that starts late finds the backups of the others.
+      if (own !== undefined && founded.length === 0)
+        await refuseEarlierStore(backups, point, own, config.backupAbandonedHistories);
       await restoreSnapshot(env, {
         ...{ ...founders, initialClusterToken: token, dataDir: `${staging}/data`, walDir },
         ...{ file: backups.store.location, point, skipHashCheck: false, bumpRevision: "start" },

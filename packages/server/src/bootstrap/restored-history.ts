@@ -1,6 +1,6 @@
 /**
  * What a member's backups need to know of its cluster's past. The file `member/restored-from` names the backup that the cluster
- * was founded from. The file `member/forced-start` exists from `--force-new-cluster` until the first backup after it.
+ * was founded from, or the members in its snapshot. The file `member/forced-start` exists from `--force-new-cluster` until the first backup after it.
  * The file `member/backup-history` names the history that the member has last written.
  */
 
@@ -20,11 +20,18 @@ export interface RestoredHistory {
   readonly mark?: Provenance["predecessorMark"];
 }
 
+/** The ids are hexadecimal, as the keys of the bucket `members` are. */
+interface RestoredFile {
+  readonly memberIds: readonly string[];
+}
+
 export function writeRestoredHistory(
   disk: Disk,
   memberDirectory: string,
-  { history, revision, mark }: RestoredHistory,
+  source: RestoredHistory | RestoredFile,
 ): Promise<void> {
+  if ("memberIds" in source) return replaceFile(disk, memberDirectory, name, `members ${source.memberIds.join(" ")}\n`);
+  const { history, revision, mark } = source;
   const markLine = mark === undefined ? "" : `mark ${mark.index} ${mark.revision} ${mark.token}\n`;
   return replaceFile(disk, memberDirectory, name, `${history}\nrevision ${revision}\n${markLine}`);
 }
@@ -50,9 +57,11 @@ export async function readProvenance(disk: Disk, memberDirectory: string): Promi
   const text = latin1FromBytes((await readOptionalFile(disk, `${memberDirectory}/${name}`)) ?? emptyBytes);
   const [, predecessor, restored] = /^([0-9a-f]{8})$(?:\nrevision (\d+)$)?/m.exec(text) ?? [];
   const [, index, revision, token] = /^mark (\d+) (\d+) ([0-9a-f]*)$/m.exec(text) ?? [];
+  const memberIds = /^members ([0-9a-f ]+)$/m.exec(text)?.[1]?.match(/\w+/g);
   const last = await readOptionalFile(disk, `${memberDirectory}/${lastName}`);
   return {
     predecessor,
+    restoredMemberIds: memberIds?.map((id) => BigInt(`0x${id}`)),
     lastHistory: last && latin1FromBytes(last).trim(),
     predecessorRevision: restored === undefined ? undefined : Number(restored),
     predecessorMark: token === undefined ? undefined : { index: Number(index), revision: Number(revision), token },

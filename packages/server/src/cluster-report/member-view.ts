@@ -57,8 +57,8 @@ export function trackMemberView(member: Member): () => MemberView {
   };
 }
 
-function backupView({ clock, metrics: { backup, backupState } }: Member): BackupView | undefined {
+export function backupView({ clock, quarantine, metrics: { backup, backupState } }: Member): BackupView | undefined {
   const { lastSuccessSeconds, ...figures } = backup;
   const ageSeconds = lastSuccessSeconds > 0 ? Math.max(0, clock.wallTime() / 1000 - lastSuccessSeconds) : undefined;
-  return backupState && { ...backupState, ...figures, ageSeconds };
+  return backupState && { ...backupState, ...figures, ageSeconds, outvotedCount: quarantine.outvotedCount };
 }

@@ -40,9 +40,8 @@ export function backgroundTasks(env: Env, config: MemberConfig, member: Member):
       maintenance?.stop();
       survey.stop();
       scrubber.stop();
-      keeper.stop();
       reserve.stop();
-      await backups?.stop();
+      await Promise.all([backups?.stop(), keeper.stop(() => env.disk.exists(`${dataDir}/member/CURRENT`))]);
     },
   };
 }

@@ -1,12 +1,15 @@
 /** Connects `--backup-url` to a member. The backup package is loaded only when the flag is set. */
 
 import type { RecoveryFacts } from "@etcd-ts/api";
-import type { ContinuousOptions, LifeObserver, Repository } from "@etcd-ts/backup";
+import type { ContinuousOptions, LifeObserver, Provenance, Repository } from "@etcd-ts/backup";
 import { forgetForcedStart, noteBackup, readProvenance } from "../bootstrap/restored-history.js";
+import { backupView } from "../cluster-report/member-view.js";
 import { probeTimeoutMs } from "../cluster-report/report.js";
+import { probePeer } from "../cluster-report/survey.js";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
+import { BackupPeers, type BackupPeersPorts } from "../maintenance/backup-peers.js";
 import { BackupShipper } from "../maintenance/backup-shipper.js";
 import { memoryPlan } from "../maintenance/memory-plan.js";
 import { memoryLimitsOf } from "../maintenance/memory-quota.js";
@@ -23,7 +26,7 @@ export interface MemberBackup {
 
 /** Checks the URL and the recipients, but does not contact the store: one that is absent must not prevent a start. */
 export async function openContinuousBackup(
-  { disk, process }: Pick<Env, "disk" | "process">,
+  { disk, network, process }: Pick<Env, "disk" | "network" | "process">,
   config: MemberConfig,
   fullIntervalMs: number,
 ): Promise<MemberBackup | undefined> {
@@ -40,6 +43,7 @@ export async function openContinuousBackup(
     for (const each of releases) each();
   };
   let shipper: BackupShipper | undefined;
+  let peers: BackupPeers | undefined;
   let isStopped = false;
   return {
     start: async (member) => {
@@ -48,21 +52,13 @@ export async function openContinuousBackup(
         await disk.makeDirectory(scratchParent);
       }
       const client = trustedOwnClient(member, config);
-      let provenance = await readProvenance(disk, `${dataDir}/member`);
+      const provenance = await readProvenance(disk, `${dataDir}/member`);
       // The member may have been removed and closed meanwhile.
       if (isStopped) return;
-      const started = (history: string): void => {
-        provenance = { ...provenance, isForced: false, lastHistory: history };
-        noteBackup(disk, `${dataDir}/member`, history).catch((error: unknown) => warnOfNote(member, error));
-      };
-      // Another leader takes the cluster's first backup, so this member must not begin a history when it leads again.
-      whenDeposed(member, () => {
-        if (provenance.isForced !== true) return;
-        provenance = { ...provenance, isForced: false };
-        forgetForcedStart(disk, `${dataDir}/member`).catch((error: unknown) => warnOfNote(member, error));
-      });
+      const past = trackProvenance(disk, member, `${dataDir}/member`, provenance);
       const options = {
         ...{ fullIntervalMs, keptMs, replaces: config.backupAbandonedHistories },
+        restoredAtMs: member.membership.lastRestore?.timeMs,
         buffer: { ...backups.bufferDefault, memoryBytes },
         isDeposed: () => isDeposed(member),
         member: writerName(config),
@@ -73,8 +69,12 @@ export async function openContinuousBackup(
       shipper = new BackupShipper({
         member,
         settings: { store: backups.storeDigestOf(backupUrl), recipients: repository.recipientId },
-        create: (listener) => new backups.ContinuousBackup(client, repository, { ...options, ...provenance, listener }),
-        started,
+        create: (listener) => {
+          const known = { ...past.provenance(), leaderJournalId: peers?.leaderJournalId };
+          return new backups.ContinuousBackup(client, repository, { ...options, ...known, listener });
+        },
+        journalId: () => member.journal.id,
+        started: past.started,
         close: async () => {
           await repository.close();
           if (scratchParent !== undefined) await disk.remove(scratchParent);
@@ -83,14 +83,59 @@ export async function openContinuousBackup(
       // The leader also reads `--restore-from`, to check that it keeps up.
       const directories = [backupUrl, config.restoreFrom].flatMap((url) => backups.directoryAt(url) ?? []);
       releases = directories.map(backups.isolateDirectory);
+      peers = backupPeersOf(network, member, shipper, (id) => backups.readSignOfLife(repository.store, id, undefined));
       shipper.start();
+      peers.start();
     },
     lastLife: await lastLifeIn(repository),
     stop: () => {
       isStopped = true;
+      peers?.stop();
       return shipper?.stop().finally(release) ?? repository.close();
     },
   };
+}
+
+/** Keeps `first` and the files that it was read from up to date. Call `started` when the store has a history of the cluster. */
+function trackProvenance(
+  disk: Env["disk"],
+  member: Member,
+  directory: string,
+  first: Provenance,
+): { provenance(): Provenance; started(history: string): void } {
+  let provenance = first;
+  // Another leader takes the cluster's first backup, so this member must not begin a history when it leads again.
+  whenDeposed(member, () => {
+    if (provenance.isForced !== true) return;
+    provenance = { ...provenance, isForced: false };
+    forgetForcedStart(disk, directory).catch((error: unknown) => warnOfNote(member, error));
+  });
+  return {
+    provenance: () => provenance,
+    started: (history) => {
+      provenance = { ...provenance, isForced: false, lastHistory: history };
+      noteBackup(disk, directory, history).catch((error: unknown) => warnOfNote(member, error));
+    },
+  };
+}
+
+function backupPeersOf(
+  network: Env["network"],
+  member: Member,
+  shipper: BackupShipper,
+  signOf: BackupPeersPorts["signOf"],
+): BackupPeers {
+  return new BackupPeers({
+    member,
+    signOf,
+    viewOf: async (id) => {
+      if (id === member.memberId) return backupView(member);
+      const peer = member.membership.members().find((each) => each.id === id);
+      return peer && (await probePeer(network, peer)).view?.backup;
+    },
+    missed: (miss) => shipper.noteMiss(miss),
+    takeFull: (reason) => shipper.takeFull(reason),
+  });
 }
 
 async function lastLifeIn(repository: Repository): Promise<MemberBackup["lastLife"]> {

@@ -41,7 +41,7 @@ import { portServiceOf } from "./leaderless-ports.js";
 import { MemberEnd } from "./member-end.js";
 import { type Opening, Reopener } from "./reopener.js";
 import type { TlsInUse } from "./resource-rows.js";
-import { backedUpRevision, listHistories } from "./store-histories.js";
+import { backedUpRevision, listHistories, ownStanding } from "./store-histories.js";
 import { WaitingProbes } from "./waiting-probes.js";
 
 /** A member that runs in this process. */
@@ -261,7 +261,9 @@ function backupOptions(
 }
 
 async function restoreFromBackup(env: Env, config: MemberConfig): Promise<void> {
-  if (config.restoreFrom) await (await import("../bootstrap/restore-from.js")).restoreFounder(env, config);
+  if (!config.restoreFrom) return;
+  const { restoreFounder } = await import("../bootstrap/restore-from.js");
+  await restoreFounder(env, config, () => ownStanding(env, config));
 }
 
 function nameFields({ name, dataDir }: MemberConfig): Record<string, string> {

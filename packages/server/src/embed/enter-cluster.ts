@@ -12,6 +12,7 @@ import { meetRestoredMembers } from "../bootstrap/restore-meeting.js";
 import type { JoinConfig, MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import { hexId } from "../peers/identity.js";
+import { refuseUnfinishedRestore } from "../storage/unfinished-restore.js";
 import { type AssembledMember, type AssemblyOptions, assembleMember } from "./assembly.js";
 import { DiallingPeers } from "./dialling-peers.js";
 import { startingPort } from "./starting-port.js";
@@ -37,6 +38,8 @@ export interface EnteredMember extends AssembledMember {
 }
 
 export async function enterCluster(given: Env, config: MemberConfig, options: EntryOptions): Promise<EnteredMember> {
+  // Later, `--join` would take these files for a former member's, and a repair for a lost database.
+  await refuseUnfinishedRestore(given.disk, `${config.dataDir}/member`);
   const { port, route, holdEmpty } = startingPort(given, options.listenUrls, options.onWaiting);
   const env = { ...given, network: port.network };
   const checks: StartChecks = {

@@ -51,7 +51,8 @@ export function scheduledBackups(
   };
   const take = async (signal: AbortSignal): Promise<BackupReport> => {
     const { CopyError, takeBackup } = await import("@etcd-ts/backup");
-    const provenance = await readProvenance(disk, directory);
+    const restoredAtMs = member.membership.lastRestore?.timeMs;
+    const provenance = { ...(await readProvenance(disk, directory)), restoredAtMs };
     const onStored = async (history: string): Promise<void> => {
       if (presence?.history !== history) {
         // A new history takes over only when the one that the member has left shows no more life.

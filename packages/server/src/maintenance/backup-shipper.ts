@@ -6,6 +6,7 @@ import { Backlog } from "../consensus/backlog.js";
 import type { Clock, Logger, Timer } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { backupErrorCode } from "./backup-error-code.js";
+import type { Miss } from "./backup-peers.js";
 
 export interface ShipperPorts {
   readonly member: {
@@ -18,7 +19,8 @@ export interface ShipperPorts {
     onLeaderChange(listener: () => void): () => void;
   };
   /** Called for each period of leadership, after the backup of the last one has been closed. */
-  create(listener: ContinuousListener): Pick<ContinuousBackup, "start" | "finish">;
+  create(listener: ContinuousListener): Pick<ContinuousBackup, "start" | "finish" | "requestFull">;
+  journalId(): bigint;
   /** All members have to agree on these settings. */
   readonly settings?: BackupView["settings"];
   /** Called when the store has a history of this cluster. */
@@ -52,6 +54,8 @@ export class BackupShipper {
   #applyLagMsMax = 0;
   #isInDoubt = false;
   #obstacle: BackupView["obstacle"];
+  #writer: BackupView["writer"];
+  #miss: Miss | undefined;
   #errorCode: string | undefined;
   #failureLoggedAt = Number.NEGATIVE_INFINITY;
   #lagLoggedAt = Number.NEGATIVE_INFINITY;
@@ -80,6 +84,22 @@ export class BackupShipper {
     this.#timer?.cancel();
   }
 
+  /** It does nothing unless this member leads. */
+  takeFull(reason: string): void {
+    this.#backup?.requestFull(reason);
+  }
+
+  /** See `BackupPeersPorts.missed`. */
+  noteMiss(miss: Miss | undefined): void {
+    if (miss !== undefined && this.#miss === undefined) {
+      this.#ports.member.logger.log("error", "the leader's backups do not arrive in this member's store", {
+        history: miss.history,
+        advice: "make --backup-url lead to the same storage on every machine; a directory may not be mounted",
+      });
+    }
+    this.#miss = miss;
+  }
+
   #tick(): void {
     this.#update();
     this.#logLag();
@@ -106,7 +126,9 @@ export class BackupShipper {
     if (shouldShip) this.#sampleApplyLag();
     else this.#applyLagMsMax = 0;
     this.#behindSince = shouldShip ? (this.#behindSince ?? now) : undefined;
-    metrics.backup.lagSeconds = Math.max(0, now - (this.#behindSince ?? now)) / 1000;
+    if (shouldShip) this.#miss = undefined;
+    else this.#writer = undefined;
+    metrics.backup.lagSeconds = (this.#miss?.ms ?? Math.max(0, now - (this.#behindSince ?? now))) / 1000;
     this.#isInDoubt &&= shouldShip;
     if (!this.#isInDoubt) this.#obstacle = undefined;
     if (!shouldShip) this.#errorCode = undefined;
@@ -114,7 +136,8 @@ export class BackupShipper {
       kind: "continuous",
       isFailing: this.#isInDoubt,
       errorCode: this.#errorCode,
-      obstacle: this.#obstacle,
+      obstacle: this.#miss === undefined ? this.#obstacle : { kind: "other-store", history: this.#miss.history },
+      writer: this.#writer,
       settings: this.#ports.settings,
     };
     if (this.#switching !== undefined || shouldShip === (this.#backup !== undefined)) return;
@@ -144,6 +167,7 @@ export class BackupShipper {
     return {
       started: (history, revision, reason) => {
         this.#ports.started?.(history);
+        this.#writer = { history, journalId: String(this.#ports.journalId()) };
         logger.log("info", "started the continuous backup", { history, revision });
         const message = "the backup begins a new history; earlier ones are kept";
         if (reason !== undefined) logger.log("warn", message, { history, reason });

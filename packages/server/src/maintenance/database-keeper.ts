@@ -22,6 +22,7 @@ const retryMs = 30_000;
 export class DatabaseKeeper {
   readonly #member: KeptMember;
   #timer: Timer | undefined;
+  #saving: Promise<void> | undefined;
   #findings = 0;
   #isStopped = false;
 
@@ -33,9 +34,18 @@ export class DatabaseKeeper {
     this.#after(checkEveryMs);
   }
 
-  stop(): void {
+  /** Resolves when the database has a file, or cannot get one. `hasDirectory` says whether the member's directory is still there. */
+  async stop(hasDirectory: () => Promise<boolean>): Promise<void> {
+    const wasRunning = this.#timer !== undefined && !this.#isStopped;
     this.#isStopped = true;
     this.#timer?.cancel();
+    await this.#saving;
+    if (wasRunning && this.#lacksFile() && (await hasDirectory())) await this.#save();
+  }
+
+  /** A damaged database cannot be copied; its repair makes a new file. */
+  #lacksFile(): boolean {
+    return this.#member.quarantine.finding === undefined && !this.#member.database.isInPlace();
   }
 
   #after(delayMs: number): void {
@@ -43,15 +53,17 @@ export class DatabaseKeeper {
   }
 
   #check(): void {
-    const { database, logger, quarantine } = this.#member;
-    // A damaged database cannot be copied; its repair makes a new file.
-    this.#findings = quarantine.finding !== undefined || database.isInPlace() ? 0 : this.#findings + 1;
-    if (this.#findings < findingsMin) return this.#after(checkEveryMs);
-    logger.log("error", "the database file was deleted, moved or replaced; writing it again, do not stop this member");
+    this.#findings = this.#lacksFile() ? this.#findings + 1 : 0;
+    if (this.#findings < findingsMin) this.#after(checkEveryMs);
+    else this.#saving = this.#save();
+  }
+
+  async #save(): Promise<void> {
+    const { logger } = this.#member;
+    logger.log("error", "the database file was deleted, moved or replaced; writing it again, do not kill this member");
     // A failure is logged by the defragmentation.
-    void this.#member.defragment().then((refusal) => {
-      if (refusal === undefined) logger.log("warn", "the database has a file again");
-      this.#after(refusal === undefined ? checkEveryMs : retryMs);
-    });
+    const refusal = await this.#member.defragment();
+    if (refusal === undefined) logger.log("warn", "the database has a file again");
+    this.#after(refusal === undefined ? checkEveryMs : retryMs);
   }
 }

@@ -28,6 +28,7 @@ import { writes } from "../scheduler/limits.js";
 import { Scheduler } from "../scheduler/scheduler.js";
 import { WriteQueue } from "../scheduler/write-queue.js";
 import { AppliedEntries } from "./applied-entries.js";
+import { CatchingUp } from "./catching-up.js";
 import { ExpiryClock } from "./expiry-clock.js";
 import { FlushQueue } from "./flush-queue.js";
 import { LearnerMonitor } from "./learner-monitor.js";
@@ -82,6 +83,7 @@ export class MemberRuntime {
   readonly #expiryClock: ExpiryClock;
   readonly #autoCompactor: AutoCompactor | undefined;
   readonly #memoryQuota: MemoryQuota | undefined;
+  readonly #catchingUp = new CatchingUp();
   /** The time that it took to apply the last entry. */
   #applyMs = 0;
   #appliedBytes = 0;
@@ -232,7 +234,7 @@ export class MemberRuntime {
         this.database.updateCheckpoint();
         this.#memoryQuota?.update();
         this.learner.tick(now);
-        this.database.journal.noteTime(this.#parts.clock.wallTime());
+        this.#noteTime(now);
       },
       eventsTotal: () => this.watchHub.eventsTotal,
       watcherCount: () => this.watchHub.watcherCount,
@@ -241,6 +243,13 @@ export class MemberRuntime {
       isDatabaseRead: () => this.database.database.openReads > 0,
       failed,
     };
+  }
+
+  #noteTime(nowMs: number): void {
+    const { leadership, committedIndex, applier } = this.consensus;
+    const facts = { hasLeader: leadership.leader !== 0n, isLeader: leadership.isLeader };
+    const isLate = this.#catchingUp.sample({ ...facts, committedIndex, appliedIndex: applier.index }, nowMs);
+    this.database.journal.noteTime(this.#parts.clock.wallTime(), { isLate });
   }
 
   #makeWriteSpace(): WriteSpace {

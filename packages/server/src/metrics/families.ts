@@ -441,7 +441,7 @@ export const families: readonly Family[] = [
   ),
   gauge(
     "etcd_ts_backup_lag_seconds",
-    "Time since the continuous backup last had all changes, or since this member became the leader; 0 on other members.",
+    "Time since the continuous backup last had all changes, or since this member became the leader. On other members it is 0, unless their store lacks the leader's backups.",
     (m) => m.backup.lagSeconds,
   ),
   gauge("etcd_ts_backup_revision", "Last revision that is backed up.", (m) => m.backup.revision),

@@ -194,7 +194,7 @@ export class MemberMetrics {
    * The cluster report shows this. It is undefined when the member takes no backups. `isFailing` refers to the last
    * scheduled one.
    */
-  backupState: Pick<BackupView, "kind" | "isFailing" | "errorCode" | "obstacle" | "settings"> | undefined;
+  backupState: Pick<BackupView, "kind" | "isFailing" | "errorCode" | "obstacle" | "settings" | "writer"> | undefined;
   /** The largest, as they were measured last. */
   prefixes: PrefixMetrics = { bytes: new LabelledNumbers(), keys: new LabelledNumbers(), measuredSeconds: 0 };
   /** 1 while on: `with(alarmType, memberId)`, the id in lower-case hexadecimal. */

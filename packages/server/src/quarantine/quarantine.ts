@@ -52,6 +52,7 @@ export class Quarantine {
   /** Apply has halted, so that not even the rows that pass their checksums can be served. */
   #isHalted = false;
   #isWithoutDatabase = false;
+  #outvotedCount = 0;
   #repairState: RepairState | undefined;
   #checksumFailures = 0;
   #isActive = false;
@@ -154,8 +155,14 @@ export class Quarantine {
     this.#found({ kind: "checksum", text: withoutAdvice(cause) });
   }
 
+  /** Since the member's start. */
+  get outvotedCount(): number {
+    return this.#outvotedCount;
+  }
+
   /** The majority of the cluster has other data. */
   outvoted(finding: string): void {
+    this.#outvotedCount++;
     this.#found({ kind: "outvoted", text: finding });
   }
 

@@ -126,17 +126,18 @@ export class StateJournal implements BackendObserver {
     return this.#pages.map(({ bytes, size }) => bytes.subarray(0, size));
   }
 
-  /** To be called several times a second, with the wall time. */
-  noteTime(timeMs: number): void {
+  /** To be called several times a second, with the wall time. `isLate` says that the member may be catching up. */
+  noteTime(timeMs: number, { isLate }: { readonly isLate: boolean } = { isLate: false }): void {
     // No page has a position before the first entry.
     if (this.#index === 0) return;
     const last = this.#timestamps.at(-1);
     if (last !== undefined) {
       const hasChanged =
         this.#revision > last.position.revision || (this.#pages.at(-1)?.last.index ?? 0) > last.position.index;
-      if (!hasChanged || Math.abs(timeMs - last.timeMs) < timestampIntervalMs) return;
+      // A backup may follow at once, and has to show that its last changes were late.
+      if (!hasChanged || (!isLate && Math.abs(timeMs - last.timeMs) < timestampIntervalMs)) return;
     }
-    this.#timestamps.push({ timeMs: Math.ceil(timeMs), position: this.end });
+    this.#timestamps.push({ timeMs: Math.ceil(timeMs), position: this.end, isLate });
     if (this.#timestamps.length <= timestampsMax) return;
     this.#timestamps = this.#timestamps.filter((_, i) => i % 2 === 0 || i > timestampsMax / 2);
   }
@@ -155,8 +156,8 @@ export class StateJournal implements BackendObserver {
     if (!isSame || start === undefined || this.#index !== end.index) return;
     this.#start = start;
     this.#earlierIds = earlierJournalIds;
-    this.#timestamps = timestamps.flatMap(({ timeMs, position }) =>
-      position === undefined ? [] : [{ timeMs, position }],
+    this.#timestamps = timestamps.flatMap(({ position, ...stamp }) =>
+      position === undefined ? [] : [{ ...stamp, position }],
     );
     let first = 0;
     for (const [i, { index, revision }] of changes.entries()) {

@@ -1,0 +1,23 @@
+/** A history whose newest files were deleted is a whole chain, and only its sign of life shows that there were more. */
+
+import type { History } from "../catalogue.js";
+import type { Signal } from "../object-store.js";
+import type { Repository } from "../repository.js";
+import { readSignOfLife } from "./objects.js";
+import { copyLagMsMax } from "./restore-settings.js";
+
+/** Returns a sentence that names the missing revisions, if there are any. */
+export async function missingEndOf(
+  repository: Repository,
+  { id, newest }: History,
+  signal: Signal,
+): Promise<string | undefined> {
+  const { storedRevision = 0, isRepeated, timeMs = 0 } = (await readSignOfLife(repository.store, id, signal)) ?? {};
+  if (storedRevision <= newest.last) return undefined;
+  // A copy of a store that is being written may have a later sign than its files, and so may a cached listing.
+  if (isRepeated === true && timeMs - +newest.takenAt <= copyLagMsMax) return undefined;
+  // The files may have been stored since `newest` was listed.
+  const { last } = (await repository.histories(signal)).find((each) => each.id === id)?.newest ?? newest;
+  if (storedRevision <= last) return undefined;
+  return `the newest files are missing: the backups end at revision ${last}, but had reached revision ${storedRevision}`;
+}
