@@ -174,8 +174,7 @@ export interface AutoMembershipView {
   readonly waitingCode?: "learner-limit" | "other" | undefined;
   /** The latest steps that this member has taken since it started, oldest first. */
   readonly steps: readonly MembershipStep[];
-  /** How many founders `--join` stands for. Earlier releases give neither this nor `rivals`. */
-  readonly founderCount?: number | undefined;
+  /** Earlier releases give none. */
   readonly rivals?: readonly Rival[] | undefined;
   /** A follower asks only the founders. */
   readonly mismatches?: readonly JoinMismatch[] | undefined;
