@@ -1,6 +1,6 @@
 /** The keys and values of the wide benchmark. */
 
-import { createWriteStream } from "node:fs";
+import { createWriteStream, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { seededDraw } from "../../harness/random.js";
 import { allRecords, type Dataset, pods, sendRecords } from "../large/driver.js";
@@ -82,7 +82,7 @@ export function sortedRecordsOf(name: DataName, count: number): readonly Pod[] {
   return recordsOf(name, count).toSorted((a, b) => Buffer.compare(a.key, b.key));
 }
 
-/** Writes all records to files, and returns the arguments with which `wideload` reads them. */
+/** Writes all records to files, and returns the arguments with which `wideload` and sdk-worker.ts read them. */
 export function writeDatasets(directory: string): Promise<string[]> {
   const written = (["pods", "values"] as const).map(async (name) => {
     const file = join(directory, `${name}.records`);
@@ -90,4 +90,17 @@ export function writeDatasets(directory: string): Promise<string[]> {
     return `${name}=${file}`;
   });
   return Promise.all(written);
+}
+
+/** Reads records as `wideload` does. Making Pods would leave 150 MB of templates on the heap, which each full collection visits. */
+export function readDataset(files: readonly string[], name: DataName): Pod[] {
+  const bytes = readFileSync(files.find((file) => file.startsWith(`${name}=`))?.slice(name.length + 1) ?? "");
+  const records: Pod[] = [];
+  for (let at = 0; at < bytes.length; ) {
+    const keyEnd = at + 8 + bytes.readUInt32BE(at);
+    const end = keyEnd + bytes.readUInt32BE(at + 4);
+    records.push({ key: bytes.subarray(at + 8, keyEnd), value: bytes.subarray(keyEnd, end) });
+    at = end;
+  }
+  return records;
 }

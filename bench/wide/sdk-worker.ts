@@ -1,5 +1,5 @@
 /**
- * The process in which a build's SDK makes the calls of sdk-rows.ts. Its argument is the path of that SDK's module.
+ * The process in which a build's SDK makes the calls of sdk-rows.ts. Its arguments are the path of that SDK's module, and those of `wideload`.
  * tests/interop/go/wideload has an operation of the same name for each.
  */
 
@@ -7,7 +7,8 @@ import assert from "node:assert/strict";
 import { pathToFileURL } from "node:url";
 import type * as Sdk from "@etcd-ts/client";
 import { z } from "zod";
-import { type DataName, datasets, scales, type User, user } from "./data.js";
+import type { Pod } from "../large/pods.js";
+import { type DataName, datasets, readDataset, type User, user } from "./data.js";
 import { each, scattered } from "./row.js";
 import type { Call } from "./site.js";
 
@@ -26,17 +27,13 @@ const documentSchema = z.object({
   items: z.array(z.object({ id: z.number(), name: z.string(), logins: z.number() })),
 });
 
-/** One for each record of the large input. */
-function made<T>(data: DataName, make: (number: number) => T): T[] {
-  return Array.from({ length: datasets[data].count * scales[1] }, (_, number) => make(number));
+function keysOf(data: DataName, records: readonly Pod[]): string[] {
+  return records.map(({ key }) => key.toString("utf8", datasets[data].prefix.length));
 }
 
-function keysOf(data: DataName): string[] {
-  return made(data, (number) => datasets[data].key(number).toString("utf8", datasets[data].prefix.length));
-}
-
-const keys = { pods: keysOf("pods"), values: keysOf("values") };
-const values = { pods: made("pods", (number) => datasets.pods.record(number, 0).value), values: made("values", user) };
+const pods = readDataset(process.argv, "pods");
+const keys = { pods: keysOf("pods", pods), values: keysOf("values", readDataset(process.argv, "values")) };
+const values = { pods: pods.map(({ value }) => value), values: keys.values.map((_, number) => user(number)) };
 const podsByKey = new Map(keys.pods.map((key, i) => [key, values.pods[i] as Buffer]));
 
 /** The calls of one row. A method's name is the `op` of the call that it makes. */

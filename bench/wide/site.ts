@@ -74,6 +74,7 @@ export class Site {
   readonly meter: Meter;
   readonly #load: GoLoad;
   readonly #loadPid: Promise<number>;
+  readonly #datasetFiles: readonly string[];
   readonly #members = new Map<Role, Member>();
   readonly #storedCounts = { pods: 0, values: 0 };
   readonly #written = new Set<"scratch" | "secured">();
@@ -90,6 +91,7 @@ export class Site {
     this.build = build;
     this.directory = mkdtempSync(join(shared.directory, `${name}-`));
     this.meter = shared.meter;
+    this.#datasetFiles = shared.datasetFiles;
     this.#load = new GoLoad("wideload", shared.datasetFiles);
     this.#loadPid = this.#load.next();
     process.once("exit", this.#kill);
@@ -130,7 +132,8 @@ export class Site {
   /** The side's own client: the SDK in a process of its own, or Go's. */
   async client(): Promise<{ readonly pid: number; call(to: Member, call: Call): Promise<unknown> }> {
     if (this.build.sdk === undefined) return { pid: await this.#loadPid, call: (to, call) => this.call(to, call) };
-    this.#sdkWorker ??= this.#own(fork(join(import.meta.dirname, "sdk-worker.js"), [this.build.sdk]));
+    const words = [this.build.sdk, ...this.#datasetFiles];
+    this.#sdkWorker ??= this.#own(fork(join(import.meta.dirname, "sdk-worker.js"), words));
     const worker = this.#sdkWorker;
     const call = async ({ endpoint }: Member, call: Call): Promise<unknown> => {
       worker.send({ ...call, endpoint });

@@ -44,6 +44,8 @@ export class FrameReader {
       from += size;
     }
     if (!this.#stopped && from < end) this.#keep(chunk, from, end);
+    // Idle connections are many: they must not each keep a buffer for a whole frame.
+    else if (!this.midFrame && this.#partial.length > keptBytesMax) this.#partial = noBytes;
   }
 
   /** Completes the partial frame as far as the chunk goes; returns where the chunk continues. */
@@ -59,8 +61,6 @@ export class FrameReader {
     if (this.#partialBytes < size) return from;
     this.#partialBytes = 0;
     this.#emit(this.#partial, 0, size);
-    // Idle connections are many: they must not each keep a buffer for a whole frame.
-    if (this.#partial.length > keptBytesMax) this.#partial = noBytes;
     return from;
   }
 

@@ -1,5 +1,5 @@
 /** A client's connection to one server. It never reconnects: the caller makes a new channel for that. */
-import type { NetConnectOpts, Socket } from "node:net";
+import type { NetConnectOpts, OnReadOpts, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { StatusCode } from "../call.js";
 import type { CallOpener, ClientCall, ClientCallOptions, ClientReceiver } from "../client-call.js";
@@ -36,6 +36,9 @@ export interface ChannelOptions {
   /** Called at every change, with the reason where there is one. */
   readonly onState?: (state: ChannelState, why: string) => void;
 }
+
+/** The most that is read from the socket at once. */
+const readBytesMax = 256 * 1024;
 
 /** All channels of the process share one timer wheel. */
 let sharedTimers: NodeTimers | undefined;
@@ -131,7 +134,7 @@ export class GrpcChannel implements CallOpener {
     // Calls may be made from now on; what they send waits for the socket.
     this.#client.connection.start();
     const { target, tls, background = false } = this.#options;
-    const socket = dial(target, tls && { ALPNProtocols: ["h2"], ...tls });
+    const socket = dial({ ...target, onread: this.#reading() }, tls && { ALPNProtocols: ["h2"], ...tls });
     this.#socket = socket;
     if (background) socket.unref();
     const timeoutMs = this.#options.connectTimeoutMs ?? 20_000;
@@ -155,6 +158,28 @@ export class GrpcChannel implements CallOpener {
       this.#driver = new SocketDriver(socket, this.#client.connection, this.#timers);
       this.#driver.start(undefined);
     });
+  }
+
+  /**
+   * All reads use one buffer, because V8 collects its whole heap for about every 64 MiB of new ones. Node ignores this for a
+   * socket that is layered on another, as in a tunnel. The driver then gets its `data` events.
+   */
+  #reading(): OnReadOpts {
+    // It is not cleared, so the part that no read reaches takes no memory.
+    const buffer = new Uint8Array(Buffer.allocUnsafeSlow(readBytesMax).buffer);
+    const callback = (sizeBytes: number): boolean => {
+      // A server that was refused after its handshake has no driver.
+      if (this.#driver === undefined) return true;
+      try {
+        this.#client.connection.receive(buffer.subarray(0, sizeBytes), this.#timers.now());
+      } catch (error) {
+        // The connection's state may be inconsistent.
+        this.#socket?.destroy();
+        throw error;
+      }
+      return true;
+    };
+    return { buffer, callback };
   }
 
   #fail(why: string): void {
