@@ -8,9 +8,12 @@ const { Script, constants } = require("node:vm");
 const bundled = ["api", "raft", "store", "grpc", "client", "server", "bbolt", "backup", "cli", "ctl", "utl", "proxy"];
 const mayBeMissing = { throwIfNoEntry: false };
 
-/** Starts a program from its bundle, or from the modules when they were compiled after the bundle was made. */
-function start(name, { bundle, modules }) {
-  if (isFresh(bundle)) runBundle(name, join(__dirname, bundle));
+/**
+ * Starts a program from its bundle, or from the modules when they were compiled after the bundle was made. With
+ * `usesUserCache`, a bundle that the build has left without a code cache gets one from user-cache.js.
+ */
+function start(name, { bundle, modules, usesUserCache = false }) {
+  if (isFresh(bundle)) runBundle(name, join(__dirname, bundle), { usesUserCache });
   else if (changed(modules) !== undefined) void import(join(__dirname, modules));
   else {
     process.stderr.write(`${name}: not built yet, run \`npm run build\` first\n`);
@@ -19,9 +22,10 @@ function start(name, { bundle, modules }) {
 }
 
 /** A native module that is missing on this platform is the user's to know, without a stack (scripts/native-parts.ts). */
-function runBundle(name, file) {
+function runBundle(name, file, { usesUserCache }) {
   try {
-    run(file);
+    if (usesUserCache && sizeOf(codeCachePath(file)) === 0) require("./user-cache.js").runWithUserCache(file, run);
+    else run(file);
   } catch (error) {
     if (error?.code !== "ETCD_NATIVE_MODULE") throw error;
     process.stderr.write(`${name}: ${error.message}\n`);
@@ -33,8 +37,8 @@ function runBundle(name, file) {
  * Runs a bundle with the code that V8 made of it in the build, if that was by this version of Node: nothing is parsed
  * and compiled then. V8 itself refuses what is not its own, and compiles as ever.
  */
-function run(file) {
-  const { source, cachedData } = readProgram(file);
+function run(file, cache = { path: codeCachePath(file), open: openSync }) {
+  const { source, cachedData } = readProgram(file, cache);
   const script = new Script(source, {
     filename: file,
     cachedData,
@@ -54,20 +58,26 @@ function codeCachePath(bundle) {
 }
 
 /** Both files pass through one buffer: touching fresh memory takes longer than reading them. */
-function readProgram(file) {
-  const cache = codeCachePath(file);
-  const buffer = Buffer.allocUnsafeSlow(Math.max(statSync(file).size, statSync(cache, mayBeMissing)?.size ?? 0));
+function readProgram(file, cache) {
+  const buffer = Buffer.allocUnsafeSlow(Math.max(statSync(file).size, sizeOf(cache.path)));
   // A bundle is ASCII, which is kept at a byte a character.
-  const source = readInto(buffer, file).toString("latin1");
+  const source = readInto(buffer, openSync(file)).toString("latin1");
   try {
-    return { source, cachedData: readInto(buffer, cache) };
+    return { source, cachedData: readInto(buffer, cache.open(cache.path)) };
   } catch {
     return { source };
   }
 }
 
-function readInto(buffer, path) {
-  const fd = openSync(path);
+function sizeOf(path) {
+  try {
+    return statSync(path, mayBeMissing)?.size ?? 0;
+  } catch {
+    return 0;
+  }
+}
+
+function readInto(buffer, fd) {
   try {
     for (let size = 0; ; ) {
       const count = readSync(fd, buffer, size, buffer.length - size, size);

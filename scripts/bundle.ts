@@ -16,7 +16,7 @@ import { build, type OutputChunk } from "rolldown";
 import { makeCodeCaches } from "./code-cache.js";
 import { writeConsolePage } from "./console-page.js";
 import { nativeParts } from "./native-parts.js";
-import { withBuiltinsOnDemand } from "./on-demand.js";
+import { withModulesOnDemand } from "./on-demand.js";
 import { stampCommit } from "./release/commit.js";
 
 interface Bundle {
@@ -122,7 +122,7 @@ if (!process.argv.includes("--no-code-cache"))
   });
 
 function programFile({ code, isEntry }: OutputChunk): string {
-  return withBuiltinsOnDemand(isEntry ? wrapped(inAscii(code)) : code);
+  return withModulesOnDemand(isEntry ? wrapped(inAscii(code)) : code);
 }
 
 /** What `require` puts around a module is there already: a launcher would have to copy all of the text to add it. */

@@ -71,6 +71,8 @@ async function callTools({ etcdctl, etcdutl }: Bundles, { host, port }: Trio, di
     await call(etcdctl, [...secure, "put", "key", "value"]);
     await call(etcdctl, [plain, "get", "key"]);
     await call(etcdctl, [plain, "del", "key", "--write-out=json"]);
+    await call(etcdctl, [plain, "member", "list"]);
+    await call(etcdctl, [plain, "endpoint", "status"]);
     await call(etcdctl, [plain, "snapshot", "save", snapshot]);
     await call(etcdutl, ["snapshot", "status", snapshot]);
     await call(etcdutl, ["snapshot", "restore", snapshot, `--data-dir=${join(directory, "restored")}`]);

@@ -10,13 +10,18 @@ const onDemand =
 /** For a default or namespace import, the next line converts the module. */
 const builtinImport = new RegExp(String.raw`^let ([\w$]+) = require\("node:(?:${onDemand})"\);$(?:\n\1 = .*;$)?`, "gm");
 
+/** The files that the commands of etcdctl share, such as that of tables. They only define things, so their order does not matter. */
+const chunkImport = /^const ([\w$]+) = require\("\.\/etcdctl-[\w-]+\.cjs"\);$/gm;
+
 /**
  * Takes and returns the bundler's CommonJS output. Lines keep their numbers. Until it is loaded, a namespace has no members
  * to list, so code must read them by name.
  */
-export function withBuiltinsOnDemand(code: string): string {
-  return code.replace(builtinImport, (lines, name: string) => {
-    const load = lines.slice("let ".length);
-    return `let ${name} = new Proxy({}, { get: (_, member) => { ${load} return ${name}[member]; } });`;
-  });
+export function withModulesOnDemand(code: string): string {
+  return code.replace(builtinImport, onFirstRead).replace(chunkImport, onFirstRead);
+}
+
+function onFirstRead(lines: string, name: string): string {
+  const load = lines.slice(lines.indexOf(name));
+  return `let ${name} = new Proxy({}, { get: (_, member) => { ${load} return ${name}[member]; } });`;
 }

@@ -1,12 +1,25 @@
 /** What a launcher starts: the bundle, unless the compiler ran after it was made. */
 
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { Script } from "node:vm";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
 
 let directory: string;
 
@@ -31,8 +44,9 @@ function program(path: string, writtenAt: number): void {
   file(path, path.endsWith(".cjs") ? `(function () {${text}\n})` : text, writtenAt);
 }
 
-function launch(name: string): string {
-  const { stdout, stderr, status } = spawnSync(process.execPath, [join(directory, "bin", name), "word"], {
+function launch(name: string, { word = "word", env = {} } = {}): string {
+  const { stdout, stderr, status } = spawnSync(process.execPath, [join(directory, "bin", name), word], {
+    env: { HOME: directory, ...env },
     encoding: "utf8",
   });
   return status === 0 ? stdout : `${status}: ${stderr}`;
@@ -79,6 +93,65 @@ test("a bundle starts with the code that was kept of it, and without when that i
   } finally {
     process.argv = argv;
   }
+});
+
+describe("the user's code cache of etcdctl", () => {
+  const place = () => join(directory, ".cache/etcd-ts");
+  const cached = () => (existsSync(place()) ? readdirSync(place()).map((name) => join(place(), name)) : []);
+  const printing = (text: string) => `(function () { process.stdout.write("${text}"); })`;
+  const install = (source: string) => file("ctl/bundle/etcdctl.cjs", source, 1000);
+
+  /** V8 compares only the length of the source, so the output shows whether the cache was used. */
+  function plant(): string {
+    install(printing("source"));
+    expect(launch("etcdctl")).toBe("source");
+    const [path = ""] = cached();
+    const script = `process.stdout.write(new vm.Script(${JSON.stringify(printing("cached"))}).createCachedData())`;
+    writeFileSync(path, spawnSync(process.execPath, ["-e", script]).stdout);
+    return path;
+  }
+
+  test("is used until the bundle changes, and old ones are removed", () => {
+    const path = plant();
+    expect(launch("etcdctl")).toBe("cached");
+    expect(launch("etcdctl", { env: { NODE_DISABLE_COMPILE_CACHE: "1" } })).toBe("source");
+    utimesSync(path, 1000, 1000);
+    install(printing("second"));
+    expect(launch("etcdctl")).toBe("second");
+    expect(cached()).toHaveLength(1);
+    expect(cached()).not.toContain(path);
+  });
+
+  test("is not used if others may have written it", () => {
+    chmodSync(plant(), 0o606);
+    expect(launch("etcdctl")).toBe("source");
+    const path = plant();
+    renameSync(path, join(directory, "elsewhere"));
+    symlinkSync(join(directory, "elsewhere"), path);
+    expect(launch("etcdctl")).toBe("source");
+  });
+
+  test("is neither used nor written by another user than its owner", () => {
+    const asOther = join(directory, "as-other.cjs");
+    writeFileSync(asOther, "const uid = process.geteuid(); process.geteuid = () => uid + 1;");
+    const env = { NODE_OPTIONS: `--require=${asOther}` };
+    plant();
+    expect(launch("etcdctl", { env })).toBe("source");
+    rmSync(join(directory, ".cache"), { recursive: true });
+    expect(launch("etcdctl", { env })).toBe("source");
+    expect(existsSync(join(directory, ".cache"))).toBe(false);
+  });
+
+  test("is not written by help or a failed command, and needs no home", () => {
+    install(printing("source"));
+    expect(launch("etcdctl", { word: "--help" })).toBe("source");
+    for (const HOME of ["", join(directory, "missing"), join(directory, "package.json")])
+      expect(launch("etcdctl", { env: { HOME } })).toBe("source");
+    expect(existsSync(join(directory, "missing"))).toBe(false);
+    install("(function () { process.exit(3); })");
+    expect(launch("etcdctl")).toBe("3: ");
+    expect(cached()).toEqual([]);
+  });
 });
 
 test.each([

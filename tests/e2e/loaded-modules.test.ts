@@ -120,6 +120,8 @@ test.each([
   ["get key --write-out=json", ""],
   ["del key", ""],
   ["lease list", "etcdctl-lease.cjs"],
+  ["member list", "etcdctl-member.cjs"],
+  ["endpoint health", "etcdctl-endpoint.cjs"],
 ])("etcdctl %s", async (words, own) => {
   expectOnly(await etcdctl(`--endpoints=${member.clientUrl}`, ...names(words)), [own]);
 });
@@ -132,8 +134,8 @@ test("etcdctl snapshot save and etcdutl snapshot status", async () => {
   const snapshot = join(member.directory, "snapshot.db");
   const saving = await etcdctl(`--endpoints=${member.clientUrl}`, "snapshot", "save", snapshot);
   expectOnly(
-    saving.filter((name) => !name.startsWith("etcdctl-")),
-    ["crypto", "fs/promises", "tty"],
+    saving,
+    names("crypto fs/promises etcdctl-snapshot.cjs etcdctl-receive-snapshot.cjs etcdctl-progress-bar.cjs"),
   );
   const status = await loadedBy("server/bundle/etcdutl.cjs", ["etcdutl", "snapshot", "status", snapshot]);
   expectOnly(status, logging, storage, tables, ["tty"]);

@@ -1,4 +1,5 @@
 import { open, rename, rm, stat } from "node:fs/promises";
+import { receiveSnapshot } from "@etcd-ts/backup/receive-snapshot";
 import type { OutputStream, Terminal } from "@etcd-ts/cli";
 import { badArguments, ExitCode, ExitError, fileErrorText, ProgressBar } from "@etcd-ts/cli";
 import type { EtcdClient } from "@etcd-ts/client";
@@ -98,8 +99,6 @@ interface File {
 }
 
 async function receive(client: EtcdClient, file: File, { timeoutMs, terminal }: SaveOptions): Promise<string> {
-  // It is not loaded by those who want something else.
-  const { receiveSnapshot } = await import("@etcd-ts/backup");
   let bar: ProgressBar | undefined;
   const onProgress = (size: number, total: number): void => {
     bar ??= new ProgressBar(terminal, { total, unit: "bytes" });

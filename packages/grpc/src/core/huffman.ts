@@ -87,13 +87,13 @@ function walk(state: number, nibble: number): number {
   return (node << 16) | symbol;
 }
 
-buildTables();
-
 /**
  * Decodes `bytes[start..end)` into `target` from 0 and returns the length; -1 when the code is wrong (EOS inside,
  * padding too long or not of ones) and -2 when the target is too small.
  */
 export function huffmanDecode(bytes: Uint8Array, start: number, end: number, target: Uint8Array): number {
+  // A short program may never meet such a string.
+  if (children[0] === 0) buildTables();
   let state = 0;
   let length = 0;
   for (let i = start; i < end; i++) {
