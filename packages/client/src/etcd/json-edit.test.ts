@@ -502,3 +502,12 @@ it("a value that was read whole is still refused if the schema would read the ch
   const change = inPlace((value) => value.t++);
   await expect(updated(json(z.object({ t: ms })), '{"t":0}', change)).rejects.toThrow("would not be read as");
 });
+
+it.each([
+  ["two spaces", (value) => JSON.stringify(value, null, 2)],
+  ["tabs and a final newline", (value) => `${JSON.stringify(value, null, "\t")}\n`],
+])("new parts of a document that is indented with %s are indented too", async (_, written) => {
+  const change = ({ items }) => ({ items: [...items, { id: 2 }] });
+  for (const codec of [json(), list({ id: n })])
+    expect(await updated(codec, written({ items: [{ id: 1 }] }), change)).toBe(written(change({ items: [{ id: 1 }] })));
+});

@@ -10,9 +10,9 @@ const advice: Readonly<Record<string, string>> = {
 };
 
 /** Throws a TypeError that names the part that JSON cannot hold. `path` leads to `value`. */
-export function toJson(value: unknown, path: Path = []): string {
+export function toJson(value: unknown, path: Path = [], indent = ""): string {
   refuseLosses(value, [...path], new Set());
-  return JSON.stringify(value);
+  return JSON.stringify(value, null, indent);
 }
 
 /** What `JSON.stringify` writes in place of the value. */

@@ -6,7 +6,7 @@ import { type Codec, isJson, isPlain, withoutMark } from "./codec.js";
 import { JsonEdit } from "./json-edit.js";
 import { JsonMerge } from "./json-merge.js";
 import { toJson } from "./json-value.js";
-import { snapshotOf } from "./snapshot.js";
+import { type Snapshot, snapshotOf } from "./snapshot.js";
 
 /** Turns one value into bytes, or throws. A promise also has what they are read as. */
 export type Encoding = (value: unknown) => Uint8Array | Promise<Written>;
@@ -16,6 +16,12 @@ interface Written {
   readonly read: unknown;
 }
 
+/** The white space that `JSON.stringify`, `jq` and most editors write. */
+interface Layout {
+  readonly indent: string;
+  readonly end: string;
+}
+
 /** The encoding of a value that replaces `stored`, which was read as `value`. Call it before the callback can change that. */
 export function editOf(codec: Codec<unknown, unknown>, stored: Uint8Array, value: unknown): Encoding {
   const whole: Encoding = (next) => codec.encode(next);
@@ -23,41 +29,60 @@ export function editOf(codec: Codec<unknown, unknown>, stored: Uint8Array, value
   if (!isUtf8(stored)) return (next) => withoutReplacements(codec.encode(next));
   if (!isJson(codec)) return whole;
   const document = toText(stored);
-  const isReadWhole = isWrittenAs(value, document);
+  const layout = layoutOf(document);
+  const isReadWhole = isWrittenAs(value, document, layout);
   if (isPlain(codec)) {
-    if (isReadWhole) return whole;
+    if (isReadWhole) return (next) => toBytes(inLayout(next, layout));
     const seen = snapshotOf(value);
     return (next) => toBytes(new JsonEdit(document, seen, undefined).draft(snapshotOf(next)).document);
   }
-  // A codec may write with `json` and still read an older format.
-  const parsed = isReadWhole ? undefined : parsedIfValid(document);
-  if (!isReadWhole && parsed === undefined) return whole;
-  const seen = snapshotOf(value);
-  const merged = async (next: unknown): Promise<Written> => {
-    const [edit, result] = [new JsonEdit(document, seen, parsed ?? parsedIfValid(document)), snapshotOf(next)];
+  const merged = async (seen: Snapshot, parsed: unknown, next: unknown): Promise<Written> => {
+    const [edit, result] = [new JsonEdit(document, seen, parsed), snapshotOf(next)];
     const merge = new JsonMerge(edit, result, (candidate) => codec.decode(toBytes(candidate)));
     const { document: text, value: read } = await merge.find(edit.draft(result));
     return { bytes: toBytes(text), read };
   };
-  return isReadWhole ? async (next) => (await writtenWhole(codec, next)) ?? merged(next) : merged;
+  if (isReadWhole) {
+    // Nothing is hidden, so the rare merge can do without the identity of the objects that the callback was given.
+    return async (next) =>
+      (await writtenWhole(codec, next, layout)) ??
+      merged(snapshotOf(await codec.decode(toBytes(document))), parsedIfValid(document), next);
+  }
+  // A codec may write with `json` and still read an older format.
+  const parsed = parsedIfValid(document);
+  if (parsed === undefined) return whole;
+  const seen = snapshotOf(value);
+  return (next) => merged(seen, parsed, next);
 }
 
-/** Whether the document has nothing that the value lacks, not even white space. Writing a new value whole then loses nothing. */
-function isWrittenAs(value: unknown, document: string): boolean {
+function layoutOf(document: string): Layout {
+  return { indent: /^[[{]\n([ \t]+)/.exec(document)?.[1] ?? "", end: document.endsWith("\n") ? "\n" : "" };
+}
+
+function inLayout(value: unknown, { indent, end }: Layout): string {
+  return toJson(value, [], indent) + end;
+}
+
+/** Whether the document has nothing but the value in that layout. Writing a new value whole then loses nothing. */
+function isWrittenAs(value: unknown, document: string, { indent, end }: Layout): boolean {
   try {
-    return JSON.stringify(value) === document;
+    return JSON.stringify(value, null, indent) + end === document;
   } catch {
     return false;
   }
 }
 
 /** Undefined unless the schema reads the value back as it is. A merge then finds another form for it, or says what is wrong. */
-async function writtenWhole(codec: Codec<unknown, unknown>, value: unknown): Promise<Written | undefined> {
+async function writtenWhole(
+  codec: Codec<unknown, unknown>,
+  value: unknown,
+  layout: Layout,
+): Promise<Written | undefined> {
   try {
-    const document = toJson(value);
+    const document = inLayout(value, layout);
     const bytes = toBytes(document);
     const read: unknown = await codec.decode(bytes.slice());
-    return isWrittenAs(read, document) ? { bytes, read } : undefined;
+    return isWrittenAs(read, document, layout) ? { bytes, read } : undefined;
   } catch {
     return undefined;
   }
