@@ -88,7 +88,7 @@ export class TrustStore {
    */
   verify(socket: TLSSocket, role: ChainOptions["role"]): CertificateError | undefined {
     // Node's built-in authorities, which only OpenSSL has loaded, count for servers and must not admit clients.
-    if (socket.authorized && this.#pem === undefined && role === "server") return undefined;
+    if (socket.authorized && this.#pem === undefined && role === "server" && !isSystemReplaced()) return undefined;
     try {
       const [leaf, ...intermediates] = presentedChain(socket);
       if (leaf === undefined) return new CertificateError("CERT_REJECTED", "no certificate was presented");
@@ -149,6 +149,10 @@ const bundleFiles = [
 ];
 const certificateDirectories = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 
+function isSystemReplaced(): boolean {
+  return Boolean(process.env["SSL_CERT_FILE"] || process.env["SSL_CERT_DIR"]);
+}
+
 let system: readonly Certificate[] | undefined;
 
 /**
@@ -166,7 +170,7 @@ function systemAnchors(): readonly Certificate[] {
       ifReadable(() => readdirSync(directory)).flatMap((name) => read(join(directory, name))),
     ),
   ];
-  if (texts.length === 0 && !file && !directories) texts.push(...rootCertificates);
+  if (texts.length === 0 && !isSystemReplaced()) texts.push(...rootCertificates);
   system = parseCertificates([...texts, ...(extra ? read(extra) : [])].join("\n"));
   return system;
 }
