@@ -10,6 +10,15 @@ type CredentialsSource = () => Credentials | Promise<Credentials>;
 const shapes = "{ username, password } or { token }, with strings";
 /** All calls wait for one login, so a function that never settles must not hold it for good. */
 const sourceTimeoutMs = 30_000;
+/** How long a changed password may take to reach the function. Kubernetes needs a minute or two to update a mounted Secret. */
+const lateCredentialsMsMax = 300_000;
+
+const lateRefusals: WeakSet<object> = new WeakSet();
+
+/** Whether a login was refused that has worked before, and the function in `credentials` may soon return the new password. */
+export function isPasswordLate(error: unknown): boolean {
+  return lateRefusals.has(error as object);
+}
 
 export const credentialsRule: Rule = {
   expected: `${shapes}, or a function that returns either`,
@@ -19,15 +28,28 @@ export const credentialsRule: Rule = {
 export function loginOptions(
   given: Credentials | CredentialsSource | undefined,
 ): Pick<CallerOptions, "token" | "authenticate"> {
-  if (typeof given === "function") {
-    return {
-      token: undefined,
-      authenticate: async (caller) => tokenFor(await currentCredentials(given, caller), caller),
-    };
-  }
+  if (typeof given === "function") return { token: undefined, authenticate: loginFrom(given) };
   if (given === undefined || "token" in given) return { token: given?.token, authenticate: undefined };
   const { username, password } = given;
   return { token: undefined, authenticate: (caller) => tokenFor({ username, password }, caller) };
+}
+
+function loginFrom(source: CredentialsSource): (caller: Caller) => Promise<string | undefined> {
+  let hasWorked = false;
+  let refusedSinceMs: number | undefined;
+  return async (caller) => {
+    try {
+      const token = await tokenFor(await currentCredentials(source, caller), caller);
+      [hasWorked, refusedSinceMs] = [true, undefined];
+      return token;
+    } catch (error) {
+      if (hasWorked && isEtcdError(error) && error.reason === "authFailed") {
+        refusedSinceMs ??= caller.clock.now();
+        if (caller.clock.now() - refusedSinceMs < lateCredentialsMsMax) lateRefusals.add(error);
+      }
+      throw error;
+    }
+  };
 }
 
 async function currentCredentials(source: CredentialsSource, caller: Caller): Promise<Credentials> {

@@ -5,11 +5,12 @@ import { type EtcdError, isEtcdError } from "@etcd-ts/api";
 import { type Bounds, bounded, type Wait } from "./bounds.js";
 import type { EtcdClient } from "./client.js";
 import { abortReason, closedError } from "./errors.js";
+import { isPasswordLate } from "./login.js";
 import { backoffMs, isTransient } from "./retry.js";
 
-/** Returns true for errors that end by themselves, or when space or quota is freed. */
+/** Returns true for errors that end by themselves, when space or quota is freed, or when a changed password arrives. */
 export function isTemporary(error: unknown): boolean {
-  return isTransient(error) || isOverLimit(error);
+  return isTransient(error) || isOverLimit(error) || isPasswordLate(error);
 }
 
 /** Returns true for the refusal of a quota, a rate limit or a full database. */

@@ -97,6 +97,45 @@ describe("watches", () => {
     await expect(watcher.next()).rejects.toMatchObject({ reason: "authFailed" });
   });
 
+  it("wait up to five minutes for the function in credentials to return a changed password", async () => {
+    const server = new ScriptedServer();
+    const { transport, clock } = server;
+    let accepted = "old";
+    let password = "old";
+    const client = new EtcdClient({ transport, clock, credentials: () => ({ username: "u", password }) });
+    server.decide(auth.authenticate, () =>
+      password === accepted ? { token: "t" } : { status: errorSpecs.authFailed },
+    );
+    const streams = server.stream(watch.watch);
+    const watcher = client.watch("k");
+    await settle();
+    accept(streams[0]!, 1n, 9);
+    accepted = "new";
+    streams[0]!.end(errorSpecs.invalidAuthToken);
+    await clock.advance(240_000);
+    password = "new";
+    await clock.advance(2000);
+    accept(streams[1]!, 2n, 9);
+    streams[1]!.send({ header: { revision: 10 }, watchId: 2n, events: events(10) });
+    expect(await revisionsOf(watcher)).toEqual([10]);
+
+    accepted = "unknown";
+    streams[1]!.end(errorSpecs.invalidAuthToken);
+    const ended = watcher.next().catch((error) => error.reason);
+    await clock.advance(290_000);
+    expect(await Promise.race([ended, "waiting"])).toBe("waiting");
+    await clock.advance(20_000);
+    expect(await ended).toBe("authFailed");
+  });
+
+  it("end at once if the function in credentials has never returned a right password", async () => {
+    const server = new ScriptedServer();
+    const { transport, clock } = server;
+    const client = new EtcdClient({ transport, clock, credentials: () => ({ username: "u", password: "p" }) });
+    server.unary(auth.authenticate, { status: errorSpecs.authFailed });
+    await expect(client.watch("k").next()).rejects.toMatchObject({ reason: "authFailed" });
+  });
+
   it("go on where they stopped when the stream breaks, without a gap or a repetition", async () => {
     const server = new ScriptedServer();
     const streams = server.stream(watch.watch);

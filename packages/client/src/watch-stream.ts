@@ -22,6 +22,7 @@ import type { Caller } from "./caller.js";
 import { decodeCopy } from "./decode-copy.js";
 import { Code, CompactedError, closedError, errorOfText, UnreachableError } from "./errors.js";
 import { HistoryChangedError } from "./history-check.js";
+import { isPasswordLate } from "./login.js";
 import { silenceMsMax } from "./member-health.js";
 import { isHalt, isTransient } from "./retry.js";
 import type { ReadKind } from "./stall-check.js";
@@ -371,7 +372,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
     const isFinal = isHalt(error, this.#caller.transport.endpoints.length) || error instanceof UnreachableError;
     // An endpoint that has served watches and is a learner now is being replaced, or is a proxy in front of such a member.
     const isReplaced = this.#wasServed && error.reason === "notSupportedForLearner";
-    const mayPass = isReplaced || (isOfLogin && isTransient(error));
+    const mayPass = isReplaced || (isOfLogin && isTransient(error)) || isPasswordLate(error);
     if (!cured && !mayPass && isFinal) return this.endAll(error);
     this.#opening = true;
     for (const watcher of [...this.#watchers.keys()]) watcher.interrupted(error);
