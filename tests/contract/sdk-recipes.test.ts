@@ -153,6 +153,37 @@ describe(`recipes with ${subject.name}`, () => {
     await expect(etcd.lock("behind")).rejects.toThrow('"behind/data"');
   });
 
+  it("keeps a lock apart from those whose names are nested under its own", async () => {
+    const nested = (from: number) =>
+      Promise.all(Array.from({ length: 20 }, (_, i) => etcd.lock(`tree/${from + i}`, { ttl, holder: "inner" })));
+    const inner = await nested(0);
+    const first = await etcd.tryLock("tree", { ttl, holder: "outer" });
+    expect(first).toBeDefined();
+    inner.push(...(await nested(20)));
+    expect(await etcd.tryLock("tree")).toBeUndefined();
+    await expect(etcd.lock("tree", { timeoutMs: 1000 })).rejects.toThrow('held by "outer"');
+    const waiting = etcd.lock("tree", { ttl });
+    await first?.release();
+    await using second = await waiting;
+    expect([second, ...inner].every((held) => held.isHeld())).toBe(true);
+    await Promise.all(inner.map((held) => held.release()));
+  });
+
+  it("does not report the leader of an election with a nested name", async () => {
+    await using _before = await etcd.campaign("region/a", "inner", { ttl });
+    const election = new Election({ client: etcd.client, leaseId: 0n }, "region");
+    await expect(election.leader()).rejects.toMatchObject({ reason: "electionNoLeader" });
+    const [leaders, observed] = [etcd.leader("region"), election.observe()];
+    const firstObserved = observed.next();
+    expect((await leaders.next()).value).toBeUndefined();
+    await using _after = await etcd.campaign("region/b", "inner", { ttl });
+    await using _outer = await etcd.campaign("region", "outer", { ttl });
+    expect((await leaders.next()).value).toBe("outer");
+    expect(toText((await firstObserved).value.kv.value)).toBe("outer");
+    expect(toText((await election.leader()).kv.value)).toBe("outer");
+    await Promise.all([leaders.return(), observed.return()]);
+  });
+
   it("names the lock and its holder in a timeout", async () => {
     await using _held = await etcd.lock("busy", { holder: "host-1" });
     const [{ key }] = (await queueOf("busy", 1)) as [KeyValue];

@@ -4,9 +4,9 @@
  */
 
 import { equalBytes } from "@etcd-ts/api";
-import type { RangeResponse, ResponseHeader } from "@etcd-ts/api/etcdserverpb";
+import type { ResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import { Event_EventType, type KeyValue } from "@etcd-ts/api/mvccpb";
-import type { CallOptions, WithHeader } from "../caller.js";
+import type { CallOptions } from "../caller.js";
 import { isCompactedError } from "../errors.js";
 import { HistoryChangedError } from "../history-check.js";
 import { type Bytes, toBytes } from "../keys.js";
@@ -16,7 +16,7 @@ import { callRules, checkOptions } from "../options.js";
 import { persistently } from "../persist.js";
 import { ConcurrencyError } from "./errors.js";
 import { keepInSpread, Ownership } from "./ownership.js";
-import { type JoinedPlace, type Place, Queue } from "./queue.js";
+import { type Holder, type JoinedPlace, type Place, Queue } from "./queue.js";
 import type { LeaseHolder } from "./session.js";
 
 /** A leadership that was won: what a fence compares. */
@@ -139,8 +139,7 @@ export class Election {
 
   /** The leader's pair. Rejects with the reason `electionNoLeader` when there is none. */
   async leader(options: CallOptions = {}): Promise<LeaderState> {
-    const { header, kvs } = await this.#first(options);
-    const kv = kvs[0];
+    const { header, kv } = await this.#queue.holder(options);
     if (kv === undefined) throw new ConcurrencyError("electionNoLeader");
     return { header, kv };
   }
@@ -155,23 +154,18 @@ export class Election {
   async *#leaders(
     options: CallOptions & { readonly signal: AbortSignal },
   ): AsyncGenerator<LeaderState, void, undefined> {
-    const read = (): Promise<WithHeader<RangeResponse>> => this.#first(options);
+    const read = (): Promise<Holder> => this.#queue.holder(options);
     for (let isFirst = true; ; isFirst = false) {
-      const { header, kvs } = await (isFirst ? read() : persistently(this.#session.client, options.signal, read));
+      const { header, kv } = await (isFirst ? read() : persistently(this.#session.client, options.signal, read));
       try {
-        const leader = kvs[0] ?? (await this.#firstPut(header.revision + 1, options));
-        const start = kvs[0] === undefined ? leader.modRevision : header.revision;
+        const leader = kv ?? (await this.#firstPut(header.revision + 1, options));
+        const start = kv === undefined ? leader.modRevision : header.revision;
         yield { header: { ...header, revision: start }, kv: leader };
         yield* this.#changes(leader.key, start + 1, options);
       } catch (error) {
         if (!isCompactedError(error) && !(error instanceof HistoryChangedError)) throw error;
       }
     }
-  }
-
-  #first(options: CallOptions): Promise<WithHeader<RangeResponse>> {
-    const order = { prefix: true, sort: { by: "CREATE", order: "ASCEND" }, limit: 1 } as const;
-    return this.#session.client.kv.get(this.#prefix, { ...options, ...order });
   }
 
   async #firstPut(startRevision: number, { signal, metadata }: CallOptions): Promise<KeyValue> {
@@ -182,7 +176,7 @@ export class Election {
       metadata,
       filter: "noDelete",
     });
-    for await (const { kv } of watcher.events()) if (kv !== undefined) return kv;
+    for await (const { kv } of watcher.events()) if (kv !== undefined && this.#queue.includes(kv)) return kv;
     throw new ConcurrencyError("electionNoLeader");
   }
 

@@ -24,8 +24,11 @@ import type { LeaseHolder } from "./session.js";
 const holderReadMs = 250;
 /** Characters of a holder's value that a message shows. */
 const holderLengthMax = 100;
-const oldestOnly = { prefix: true, sort: { by: "CREATE", order: "ASCEND" }, limit: 1 } as const;
-const newestOnly = { prefix: true, sort: { by: "CREATE", order: "DESCEND" }, limit: 1 } as const;
+const oldestFirst = { prefix: true, sort: { by: "CREATE", order: "ASCEND" } } as const;
+const newestFirst = { prefix: true, sort: { by: "CREATE", order: "DESCEND" } } as const;
+/** A read that finds only keys of nested names is repeated with so many times its limit. */
+const limitGrowth = 16;
+const slash = 0x2f;
 
 /** A contender's key in a queue. */
 export interface Place {
@@ -41,8 +44,14 @@ export interface JoinedPlace extends Place {
   readonly previous: Uint8Array | undefined;
   /** The session was not in the queue before. */
   readonly isNew: boolean;
-  /** The oldest key of the queue then. */
+  /** The oldest key under the name then. */
   readonly first: KeyValue | undefined;
+}
+
+/** The oldest key of a queue, if it has one, and the header of the read that showed it. */
+export interface Holder {
+  readonly header: ResponseHeader;
+  readonly kv: KeyValue | undefined;
 }
 
 export interface AcquireOptions extends Pick<CallOptions, "metadata"> {
@@ -122,10 +131,24 @@ export class Queue {
     { key, revision }: Place,
     options: CallOptions,
   ): Promise<{ readonly header: ResponseHeader; readonly exists: boolean; readonly ahead: KeyValue | undefined }> {
-    const reads = [op.get(key), op.get(this.prefix, { ...newestOnly, maxCreateRevision: revision - 1 })];
-    const response = await this.session.client.kv.txn({ success: reads }, options);
-    const exists = readPairs(response, 0)[0]?.createRevision === revision;
-    return { header: response.header, exists, ahead: readPairs(response, 1)[0] };
+    const read = async (limit: number) => {
+      const older = op.get(this.prefix, { ...newestFirst, limit, maxCreateRevision: revision - 1 });
+      const response = await this.session.client.kv.txn({ success: [op.get(key), older] }, options);
+      const exists = readPairs(response, 0)[0]?.createRevision === revision;
+      return { header: response.header, exists, kvs: readPairs(response, 1) };
+    };
+    const [{ header, exists }, ahead] = await findContender(read, (pair) => this.includes(pair));
+    return { header, exists, ahead };
+  }
+
+  /** The oldest key of the queue. */
+  holder(options: CallOptions): Promise<Holder> {
+    return readHolder(this.session.client, this.prefix, (pair) => this.includes(pair), options);
+  }
+
+  /** Whether a key under the name belongs to this queue. */
+  includes(pair: KeyValue): boolean {
+    return this.session.waitsForAllKeys === true || !isOfNestedName(this.prefix, pair);
   }
 
   /** The session's key is being deleted. */
@@ -153,7 +176,7 @@ export class Queue {
   ): Promise<JoinedPlace> {
     await leaving;
     const { session, key } = this;
-    const first = op.get(this.prefix, oldestOnly);
+    const first = op.get(this.prefix, { ...oldestFirst, limit: 1 });
     const txn = {
       compare: [compare.createRevision(key, "=", 0)],
       success: [op.put(key, options.value, { lease: session.leaseId }), first],
@@ -180,9 +203,11 @@ export class Queue {
   async #waitToBeFirst(place: JoinedPlace, options: AcquireOptions, { signal }: Bounds): Promise<ResponseHeader> {
     const { first } = place;
     if (first === undefined || first.createRevision === place.revision) return place.header;
-    this.#refuseUnleased(first);
-    this.lastHolder = first;
-    if (!options.mayWait) throw new ConcurrencyError("locked");
+    if (this.includes(first)) {
+      this.#refuseUnleased(first);
+      this.lastHolder = first;
+      if (!options.mayWait) throw new ConcurrencyError("locked");
+    }
     const { client } = this.session;
     const call = { signal, metadata: options.metadata };
     const requireLeader = this.#waitsThroughOutages;
@@ -192,18 +217,20 @@ export class Queue {
       if (!exists) throw new ConcurrencyError("sessionExpired");
       if (ahead === undefined) return header;
       this.#refuseUnleased(ahead);
+      if (!options.mayWait) throw new ConcurrencyError("locked");
       await waitForDeletion(client, [ahead.key, place.key], header, { ...call, requireLeader });
       return undefined;
     };
+    const persists = this.#waitsThroughOutages && options.mayWait;
     for (;;) {
       // While its watches are refused, a waiter keeps its place and polls.
-      const header = await (this.#waitsThroughOutages ? persistently(client, signal, advance) : advance());
+      const header = await (persists ? persistently(client, signal, advance) : advance());
       if (header !== undefined) return header;
     }
   }
 
   #refuseUnleased({ key, lease }: KeyValue): void {
-    if (lease === 0n && this.session.waitsForUnleasedKeys !== true) throw foreignKeyError(this.prefix, key);
+    if (lease === 0n && this.session.waitsForAllKeys !== true) throw foreignKeyError(this.prefix, key);
   }
 
   /** Deletes the session's key, if it is still the one of `place`. Never rejects. */
@@ -242,6 +269,34 @@ export function queuePrefix(name: Bytes): Uint8Array {
   return concatBytes([toBytes(name), toBytes("/")]);
 }
 
+/** Whether the key stands in the queue of a name such as `<name>/b`. A key without a lease is data, at any depth. */
+export function isOfNestedName(prefix: Uint8Array, { key, lease }: KeyValue): boolean {
+  return lease !== 0n && key.includes(slash, prefix.length);
+}
+
+/** The first pair that `counts`, and the read that shows it. Each read starts anew, so that a single one is the evidence. */
+async function findContender<Read extends { readonly kvs: readonly KeyValue[] }>(
+  read: (limit: number) => Promise<Read>,
+  counts: (pair: KeyValue) => boolean,
+): Promise<[Read, KeyValue | undefined]> {
+  for (let limit = 1; ; limit *= limitGrowth) {
+    const response = await read(limit);
+    const found = response.kvs.find(counts);
+    if (found !== undefined || response.kvs.length < limit) return [response, found];
+  }
+}
+
+async function readHolder(
+  client: EtcdClient,
+  prefix: Uint8Array,
+  counts: (pair: KeyValue) => boolean,
+  options: CallOptions,
+): Promise<Holder> {
+  const read = (limit: number) => client.kv.get(prefix, { ...options, ...oldestFirst, limit });
+  const [{ header }, kv] = await findContender(read, counts);
+  return { header, kv };
+}
+
 /** The error of a wait that timed out, naming the lock and its holder. `queue` is the waiter's last attempt, if any. */
 export async function timeoutError(
   client: EtcdClient,
@@ -255,7 +310,8 @@ export async function timeoutError(
   const isOther = (pair: KeyValue | undefined): pair is KeyValue =>
     pair !== undefined && pair.lease !== queue?.session.leaseId;
   try {
-    const [holder] = (await client.kv.get(prefix, { ...oldestOnly, timeoutMs: holderReadMs, metadata })).kvs;
+    const counts = (pair: KeyValue): boolean => queue?.includes(pair) ?? !isOfNestedName(prefix, pair);
+    const { kv: holder } = await readHolder(client, prefix, counts, { timeoutMs: holderReadMs, metadata });
     return deadlineError(isOther(holder) ? `${waited}, which is held by ${describeHolder(holder)}` : waited);
   } catch (error) {
     const holder = queue?.lastHolder;

@@ -21,8 +21,8 @@ export interface LeaseHolder {
   readonly isAlive?: () => boolean;
   /** The lease is for one place in one queue, and is revoked when that is given up. */
   readonly isSingleUse?: boolean;
-  /** Waits behind a key without a lease, as Go's client does, instead of rejecting with the reason `foreignKey`. */
-  readonly waitsForUnleasedKeys?: boolean;
+  /** Counts every key under the name as a contender, as Go's client does: those without a lease, and those of nested names. */
+  readonly waitsForAllKeys?: boolean;
   /** The metadata with which the key is deleted from a queue, if the caller's own may no longer be valid then. */
   readonly leavingMetadata?: MetadataEntries;
 }

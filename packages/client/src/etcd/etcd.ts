@@ -9,8 +9,10 @@
  */
 
 import { EtcdError, isEtcdError } from "@etcd-ts/api";
+import type { KeyValue } from "@etcd-ts/api/mvccpb";
 import type { CallOptions } from "../caller.js";
 import { EtcdClient, type EtcdClientOptions } from "../client.js";
+import { isOfNestedName, queuePrefix } from "../concurrency/queue.js";
 import type { WriteOptions } from "../fence.js";
 import { foreign, refuseLateFence } from "../foreign-options.js";
 import { toText } from "../keys.js";
@@ -23,7 +25,7 @@ import { type Announcement, type AnnounceOptions, announce } from "./announcemen
 import { type Codec, text } from "./codec.js";
 import { Counter, type CounterOptions } from "./counter.js";
 import { expiringTxn } from "./expiry.js";
-import { followPrefix } from "./follow.js";
+import { followPrefix, type ReadPair } from "./follow.js";
 import {
   type Held,
   type HeldLeadership,
@@ -287,11 +289,9 @@ async function* leaders(
 ): AsyncGenerator<string | undefined, void, undefined> {
   let last: string | undefined;
   let isFirst = true;
-  for await (const { values: candidates } of followPrefix(
-    client,
-    { prefix: `${name}/`, read: (value) => ({ value }) },
-    call,
-  )) {
+  const prefix = queuePrefix(name);
+  const read: ReadPair<KeyValue> = (value) => (isOfNestedName(prefix, value) ? undefined : { value });
+  for await (const { values: candidates } of followPrefix(client, { prefix: `${name}/`, read }, call)) {
     const [oldest] = [...candidates.values()].sort((a, b) => a.createRevision - b.createRevision);
     const value = oldest === undefined ? undefined : toText(oldest.value);
     if (value === last && !isFirst) continue;

@@ -70,8 +70,8 @@ export const commonNameHeader = "caller-common-name";
  */
 export const memberHeader = "caller-is-member";
 const leavingMetadata: MetadataEntries = [[memberHeader, ""]];
-/** As in etcd, callers of these services can block a queue with a key that has no lease. */
-const asService = { leavingMetadata, waitsForUnleasedKeys: true };
+/** As in etcd, callers of these services can block a queue with any key under its name. */
+const asService = { leavingMetadata, waitsForAllKeys: true };
 
 /** What a caller's work goes on with: given up when the call ends, under the caller's name. */
 export interface CallerContext {
