@@ -372,8 +372,8 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
     const isFinal = isHalt(error, this.#caller.transport.endpoints.length) || error instanceof UnreachableError;
     // An endpoint that has served watches and is a learner now is being replaced, or is a proxy in front of such a member.
     const isReplaced = this.#wasServed && error.reason === "notSupportedForLearner";
-    const mayPass = isReplaced || (isOfLogin && isTransient(error)) || isPasswordLate(error);
-    if (!cured && !mayPass && isFinal) return this.endAll(error);
+    const mayPass = isReplaced || (isOfLogin && isTransient(error));
+    if (!cured && !mayPass && !isPasswordLate(error) && isFinal) return this.endAll(error);
     this.#opening = true;
     for (const watcher of [...this.#watchers.keys()]) watcher.interrupted(error);
     const delayMs = Math.min(backoffMaxMs, backoffMs * 2 ** this.#failures++) * (0.5 + this.#caller.clock.random() / 2);

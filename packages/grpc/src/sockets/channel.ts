@@ -1,4 +1,5 @@
 /** A client's connection to one server. It never reconnects: the caller makes a new channel for that. */
+import { Buffer } from "node:buffer";
 import type { NetConnectOpts, OnReadOpts, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { StatusCode } from "../call.js";
@@ -161,17 +162,16 @@ export class GrpcChannel implements CallOpener {
   }
 
   /**
-   * All reads use one buffer, because V8 collects its whole heap for about every 64 MiB of new ones. Node ignores this for a
+   * All reads use one buffer, because V8 collects its whole heap after every few tens of megabytes of new ones. Node ignores this for a
    * socket that is layered on another, as in a tunnel. The driver then gets its `data` events.
    */
   #reading(): OnReadOpts {
-    // It is not cleared, so the part that no read reaches takes no memory.
-    const buffer = new Uint8Array(Buffer.allocUnsafeSlow(readBytesMax).buffer);
-    const callback = (sizeBytes: number): boolean => {
+    // Bun passes a buffer of its own.
+    const callback = (sizeBytes: number, { buffer, byteOffset }: Uint8Array): boolean => {
       // A server that was refused after its handshake has no driver.
       if (this.#driver === undefined) return true;
       try {
-        this.#client.connection.receive(buffer.subarray(0, sizeBytes), this.#timers.now());
+        this.#client.connection.receive(new Uint8Array(buffer, byteOffset, sizeBytes), this.#timers.now());
       } catch (error) {
         // The connection's state may be inconsistent.
         this.#socket?.destroy();
@@ -179,7 +179,8 @@ export class GrpcChannel implements CallOpener {
       }
       return true;
     };
-    return { buffer, callback };
+    // It is not cleared, so the part that no read reaches takes no memory.
+    return { buffer: Buffer.allocUnsafeSlow(readBytesMax), callback };
   }
 
   #fail(why: string): void {
