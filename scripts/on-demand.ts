@@ -22,6 +22,6 @@ export function withModulesOnDemand(code: string): string {
 }
 
 function onFirstRead(lines: string, name: string): string {
-  const load = lines.slice(lines.indexOf(name));
+  const load = lines.replace(/^(?:let|const) /, "");
   return `let ${name} = new Proxy({}, { get: (_, member) => { ${load} return ${name}[member]; } });`;
 }

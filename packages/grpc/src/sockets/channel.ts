@@ -162,8 +162,8 @@ export class GrpcChannel implements CallOpener {
   }
 
   /**
-   * All reads use one buffer, because V8 collects its whole heap after every few tens of megabytes of new ones. Node ignores this for a
-   * socket that is layered on another, as in a tunnel. The driver then gets its `data` events.
+   * All reads use one buffer, because V8 collects its whole heap after every few tens of megabytes of new ones. Node
+   * ignores this for a socket that is layered on another, as in a tunnel. The driver then gets its `data` events.
    */
   #reading(): OnReadOpts {
     // Bun passes a buffer of its own.
