@@ -148,7 +148,7 @@ describe("the user's code cache of etcdctl", () => {
     for (const HOME of ["", join(directory, "missing"), join(directory, "package.json")])
       expect(launch("etcdctl", { env: { HOME } })).toBe("source");
     expect(existsSync(join(directory, "missing"))).toBe(false);
-    install("(function () { process.exit(3); })");
+    install("(function () { process.exitCode = 3; })");
     expect(launch("etcdctl")).toBe("3: ");
     expect(cached()).toEqual([]);
   });
