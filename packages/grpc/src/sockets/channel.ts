@@ -1,5 +1,6 @@
 /** A client's connection to one server. It never reconnects: the caller makes a new channel for that. */
-import type { NetConnectOpts, Socket } from "node:net";
+import { Buffer } from "node:buffer";
+import type { NetConnectOpts, OnReadOpts, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { StatusCode } from "../call.js";
 import type { CallOpener, ClientCall, ClientCallOptions, ClientReceiver } from "../client-call.js";
@@ -36,6 +37,9 @@ export interface ChannelOptions {
   /** Called at every change, with the reason where there is one. */
   readonly onState?: (state: ChannelState, why: string) => void;
 }
+
+/** The most that is read from the socket at once. */
+const readBytesMax = 256 * 1024;
 
 /** All channels of the process share one timer wheel. */
 let sharedTimers: NodeTimers | undefined;
@@ -131,7 +135,7 @@ export class GrpcChannel implements CallOpener {
     // Calls may be made from now on; what they send waits for the socket.
     this.#client.connection.start();
     const { target, tls, background = false } = this.#options;
-    const socket = dial(target, tls && { ALPNProtocols: ["h2"], ...tls });
+    const socket = dial({ ...target, onread: this.#reading() }, tls && { ALPNProtocols: ["h2"], ...tls });
     this.#socket = socket;
     if (background) socket.unref();
     const timeoutMs = this.#options.connectTimeoutMs ?? 20_000;
@@ -155,6 +159,28 @@ export class GrpcChannel implements CallOpener {
       this.#driver = new SocketDriver(socket, this.#client.connection, this.#timers);
       this.#driver.start(undefined);
     });
+  }
+
+  /**
+   * All reads use one buffer, because V8 collects its whole heap after every few tens of megabytes of new ones. Node
+   * ignores this for a socket that is layered on another, as in a tunnel. The driver then gets its `data` events.
+   */
+  #reading(): OnReadOpts {
+    // Bun passes a buffer of its own.
+    const callback = (sizeBytes: number, { buffer, byteOffset }: Uint8Array): boolean => {
+      // A server that was refused after its handshake has no driver.
+      if (this.#driver === undefined) return true;
+      try {
+        this.#client.connection.receive(new Uint8Array(buffer, byteOffset, sizeBytes), this.#timers.now());
+      } catch (error) {
+        // The connection's state may be inconsistent.
+        this.#socket?.destroy();
+        throw error;
+      }
+      return true;
+    };
+    // It is not cleared, so the part that no read reaches takes no memory.
+    return { buffer: Buffer.allocUnsafeSlow(readBytesMax), callback };
   }
 
   #fail(why: string): void {
