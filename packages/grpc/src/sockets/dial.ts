@@ -133,8 +133,8 @@ export const lookup: LookupFunction = (host, { all, family }, callback) => {
 };
 
 function serverError(socket: TLSSocket, host: string, tls: DialTls): Error | undefined {
-  // Verification may take the certificates off the socket.
-  const presented = socket.getPeerCertificate(tls.checkServerIdentity !== undefined);
+  // Verification may take the certificates off the socket. Bun returns nothing unless the whole chain is asked for.
+  const presented = socket.getPeerCertificate(true);
   const untrusted = (tls.trust ?? new TrustStore(tls.ca)).verify(socket, "server");
   if (untrusted !== undefined) return untrusted;
   try {
