@@ -6,14 +6,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePorts } from "../ports.js";
 import { foreignPrograms, repository } from "../repository.js";
-import { previousRelease, releaseDirectory } from "./earlier-build.js";
+import { previousRelease } from "./earlier-build.js";
 
-/** Older Go etcd is there after `tests/interop/build.sh debian 3.5 3.6`, the previous release after `buildRelease`. */
+/** Older Go etcd is there after `tests/interop/build.sh debian 3.5 3.6`, the previous release after `buildPreviousRelease`. */
 export type Kind = "ours" | "previous" | "go" | "go3.4" | "go3.5" | "go3.6";
 
 const programs: Readonly<Record<Kind, readonly [string, ...string[]]>> = {
   ours: [process.execPath, join(repository, "bin/etcd")],
-  previous: [process.execPath, join(releaseDirectory(previousRelease), "bin/etcd")],
+  previous: [process.execPath, join(previousRelease, "bin/etcd")],
   go: [join(foreignPrograms, "server")],
   "go3.4": [join(foreignPrograms, "debian/etcd")],
   "go3.5": [join(foreignPrograms, "etcd-3.5")],

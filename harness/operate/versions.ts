@@ -1,12 +1,9 @@
-/** Members of several versions in one cluster: of Go etcd 3.6 and 3.7, and of an earlier build of ours. */
+/** Members of several versions in one cluster: of Go etcd 3.6 and 3.7. upgrade.ts has our previous release. */
 
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { EtcdClient } from "@etcd-ts/client";
-import { Load } from "../cluster/load.js";
 import { repository } from "../repository.js";
-import { buildRelease, previousRelease } from "./earlier-build.js";
 import { etcdctl } from "./listening.js";
 import { ourTool } from "./our-tool.js";
 import { type Kind, Program } from "./program.js";
@@ -71,45 +68,6 @@ async function downAndUp(kind: Kind): Promise<string> {
   return seen.join(", ");
 }
 
-/** The previous release is replaced by this build and comes back, member by member, while clients write through all of them. */
-async function upgradeAndBack(): Promise<string> {
-  buildRelease(previousRelease);
-  const members = await Promise.all(["m1", "m2", "m3"].map((name) => Program.place("previous", name)));
-  const cluster = { "initial-cluster": members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",") };
-  for (const member of members) member.start(cluster);
-  for (const member of members) await member.ready();
-  const clients = members.map(
-    ({ clientUrl }) => new EtcdClient({ endpoints: [clientUrl], dialTimeoutMs: 1000, waitForReady: true }),
-  );
-  const load = new Load({ clients: () => clients, writers: 2, prefix: "load/", pauseMs: 5 });
-  load.start();
-  const seen: string[] = [];
-  try {
-    for (const as of ["ours", "previous"] as const) {
-      for (const member of members) {
-        await member.stop();
-        if (!(await member.start(cluster, { as }).ready())) return `${member.name} as ${as}: ${member.reason}`;
-        await load.more(100);
-      }
-      seen.push(`${as}: replaced`);
-    }
-  } finally {
-    await load.stop();
-  }
-  const wrong = (await Promise.all(clients.map((client) => load.check(client)))).flat();
-  const { header } = await (clients[0] as EtcdClient).kv.get("x");
-  const hashes = await Promise.all(
-    clients.map(async (client) => {
-      await client.kv.get("x");
-      return (await client.maintenance.hashKv({ revision: header.revision })).hash;
-    }),
-  );
-  for (const client of clients) client.close();
-  for (const member of members) await member.remove();
-  seen.push(wrong.length === 0 ? "nothing is lost" : wrong.slice(0, 3).join("; "));
-  return `${seen.join(", ")}, ${new Set(hashes).size === 1 ? "all hold the same" : `hashes ${hashes}`}`;
-}
-
 /** What a later build would write into `CURRENT` once this one could not read its data. */
 async function newerData(): Promise<string> {
   const program = await Program.place("ours");
@@ -130,12 +88,6 @@ async function newerData(): Promise<string> {
 }
 
 export const versionRows: readonly Row[] = [
-  {
-    name: "the previous release, this build, and back, under load",
-    observe: upgradeAndBack,
-    expected: "ours: replaced, previous: replaced, nothing is lost, all hold the same",
-    isOurs: true,
-  },
   {
     name: "data of a newer build",
     observe: newerData,

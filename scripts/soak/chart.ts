@@ -18,11 +18,10 @@ import { chart, helm, manifestPath, plainManifest, prepareHelm, render } from ".
 import { environmentOf, objectsIn, secret, statefulSetIn } from "../../harness/kubernetes/objects.js";
 import { checkValues } from "../../harness/kubernetes/value-checks.js";
 import { refusedValues, variants } from "../../harness/kubernetes/variants.js";
-import { buildRelease, releaseDirectory } from "../../harness/operate/earlier-build.js";
+import { buildPreviousRelease, previousRelease } from "../../harness/operate/earlier-build.js";
 import { repository } from "../../harness/repository.js";
 import type { SoakResult } from "../soak.js";
 
-const lastRelease = "b0a6836";
 const parts = ["render", "api-server", "control-plane"];
 
 export async function run(args: string[]): Promise<SoakResult> {
@@ -30,10 +29,10 @@ export async function run(args: string[]): Promise<SoakResult> {
   const { values, positionals } = parseArgs({ args, options, allowPositionals: true });
   const chosen = values.sample || values.update ? ["render"] : positionals.length > 0 ? positionals : parts;
   if (!chosen.every((part) => parts.includes(part))) throw new Error(`the parts are ${parts.join(", ")}`);
-  const earlier = values.earlier ?? releaseDirectory(lastRelease);
+  const earlier = values.earlier ?? previousRelease;
   await prepareHelm();
   if (values.update) writeFileSync(manifestPath, await plainManifest());
-  if (values.earlier === undefined && chosen.includes("api-server")) buildRelease(lastRelease);
+  if (values.earlier === undefined && chosen.includes("api-server")) buildPreviousRelease();
   const totals = { passed: 0, failed: 0 };
   for (const part of chosen) {
     const check = async (): Promise<void> => {

@@ -9,8 +9,8 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { basename, join, resolve } from "node:path";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { MockS3 } from "../../harness/backups/mock-s3.js";
@@ -19,7 +19,7 @@ import { confine, isIsolated, obstacle, runIsolated } from "../../harness/kubern
 import { KubernetesNode, nodeAddress, prepareNode } from "../../harness/kubernetes/node/node.js";
 import { type Archive, imageRepository, Operator } from "../../harness/kubernetes/node/operator.js";
 import { procedures, proceduresWithEarlier } from "../../harness/kubernetes/node/procedures.js";
-import { buildRelease, release110, releaseDirectory } from "../../harness/operate/earlier-build.js";
+import { buildPreviousRelease, previousRelease } from "../../harness/operate/earlier-build.js";
 import { imageNames } from "../../harness/packaging/image-names.js";
 import { foreignPrograms, repository } from "../../harness/repository.js";
 import { writeArchive } from "../release/archive.js";
@@ -30,7 +30,6 @@ import type { SoakResult } from "../soak.js";
 const output = join(repository, "build/kubernetes");
 const architecture = process.arch as "x64" | "arm64";
 const system = `linux-${architecture}`;
-const earlierArchive = join(output, `etcd-ts-1.1.0-${system}.tar.gz`);
 /** `.ci/steps.sh` reports a step that ends with this status as skipped. */
 const skippedStatus = 77;
 
@@ -50,7 +49,7 @@ export async function run(args: string[]): Promise<SoakResult> {
   }
   await prepareNode();
   mkdirSync(output, { recursive: true });
-  if (needsEarlier(chosen)) await writeEarlierArchive();
+  if (needsEarlier(chosen)) await writeEarlierImage();
   const archive = resolve(values.archive ?? join(output, writeArchive(output, system, condaNode(architecture))));
   if (values.archive === undefined) writeImage(output, archive);
   if (!existsSync(imageFileOf(archive))) throw new Error(`the archive's image is missing: ${imageFileOf(archive)}`);
@@ -66,33 +65,29 @@ function needsEarlier(chosen: readonly string[]): boolean {
   return chosen.some((name) => proceduresWithEarlier.includes(name));
 }
 
-/** The release's own script writes it. */
-async function writeEarlierArchive(): Promise<void> {
-  if (existsSync(earlierArchive)) return;
-  buildRelease(release110);
-  const script = pathToFileURL(join(releaseDirectory(release110), "build/scripts/release/archive.js"));
-  const earlier = (await import(script.href)) as { writeArchive: typeof writeArchive };
-  // That script copies with the option `dereference`, with which Node 24 refuses a link to a file. So it gets no links.
-  const { files, licenses } = condaNode(architecture);
-  const directory = mkdtempSync(join(output, "node-"));
-  const copyOf = (file: string): string => join(directory, basename(file));
-  try {
-    for (const file of files) copyFileSync(file, copyOf(file));
-    earlier.writeArchive(output, system, { files: files.map(copyOf), licenses });
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
+function earlierArchive(): string {
+  const { version } = JSON.parse(readFileSync(join(previousRelease, "package.json"), "utf8")) as { version: string };
+  return join(output, `etcd-ts-${version}-${system}.tar.gz`);
+}
+
+/** The previous release's own scripts write its archive and its image. */
+async function writeEarlierImage(): Promise<void> {
+  buildPreviousRelease();
+  if (existsSync(imageFileOf(earlierArchive()))) return;
+  const script = (name: string): string => pathToFileURL(join(previousRelease, "build/scripts/release", name)).href;
+  const archives = (await import(script("archive.js"))) as { writeArchive: typeof writeArchive };
+  const images = (await import(script("image.js"))) as { writeImage: typeof writeImage };
+  archives.writeArchive(output, system, condaNode(architecture));
+  images.writeImage(output, earlierArchive());
 }
 
 async function runOnNode(chosen: readonly string[], jobs: number, archive: string): Promise<SoakResult> {
   const node = new KubernetesNode(confine());
   const current = unpack(archive, join(node.directory, "current"));
   await node.start(join(current.directory, "bin/etcd"));
-  // The second name stands for the registry to which the manual pushes the image.
-  await node.run(`
-    ctr --namespace=k8s.io images import "${imageFileOf(archive)}"
-    ctr --namespace=k8s.io images tag ${imageNames(current.version).chart} ${imageRepository}:${current.version}`);
-  const earlier = needsEarlier(chosen) ? await addEarlier(node) : undefined;
+  await importImage(node, archive, current);
+  const earlier = needsEarlier(chosen) ? unpack(earlierArchive(), join(node.directory, "earlier")) : undefined;
+  if (earlier !== undefined) await importImage(node, earlierArchive(), earlier);
   const archives = {
     current,
     get earlier(): Archive {
@@ -120,12 +115,11 @@ async function runOnNode(chosen: readonly string[], jobs: number, archive: strin
   return checks;
 }
 
-/** That release has no image, so its users have built one. */
-async function addEarlier(node: KubernetesNode): Promise<Archive> {
-  const earlier = unpack(earlierArchive, join(node.directory, "earlier"));
-  const dockerfile = readFileSync(join(earlier.directory, "deploy/Dockerfile"), "utf8");
-  await node.addImage(`${imageRepository}:${earlier.version}`, dockerfile, earlier.directory);
-  return earlier;
+async function importImage(node: KubernetesNode, file: string, { version }: Archive): Promise<void> {
+  // The second name stands for the registry to which the manual pushes the image.
+  await node.run(`
+    ctr --namespace=k8s.io images import "${imageFileOf(file)}"
+    ctr --namespace=k8s.io images tag ${imageNames(version).chart} ${imageRepository}:${version}`);
 }
 
 function unpack(file: string, parent: string): Archive {

@@ -19,6 +19,7 @@ import type { Row } from "../../harness/operate/row.js";
 import { spaceRows } from "../../harness/operate/space.js";
 import { startingRows } from "../../harness/operate/starting.js";
 import { tracingRows } from "../../harness/operate/tracing.js";
+import { upgradeRows } from "../../harness/operate/upgrade.js";
 import { versionRows } from "../../harness/operate/versions.js";
 
 const rows: readonly Row[] = [
@@ -29,6 +30,7 @@ const rows: readonly Row[] = [
   ...spaceRows,
   ...movingRows,
   ...versionRows,
+  ...upgradeRows,
   ...replacingRows,
   ...backupRows,
   ...pageRows,

@@ -32,10 +32,8 @@ function follow(dockerfile: string, { root, context }: { root: string; context: 
     if (instruction === "FROM") writeBase(root);
     else if (instruction === "COPY") cpSync(join(context, source), join(root, target), { recursive: true });
     else if (instruction === "RUN") output("chroot", root, "/bin/sh", "-c", `PATH=${imagePath}; ${argument}`);
-    else if (instruction === "USER") config["User"] = argument;
-    else if (instruction === "WORKDIR") config["WorkingDir"] = argument;
     else if (instruction === "CMD") config["Cmd"] = JSON.parse(argument);
-    else assert.equal(instruction, "EXPOSE", `${instruction} is not supported`);
+    else assert.fail(`${instruction} is not supported`);
   }
   return config;
 }

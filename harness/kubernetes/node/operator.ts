@@ -193,13 +193,13 @@ export class Operator {
     });
   }
 
-  /** Waits until doctor finds nothing, apart from `accepted` lines. A test machine's disk may really be slow. */
-  async expectHealthy(accepted?: RegExp): Promise<string> {
+  /** Waits until doctor finds nothing. A test machine's disk may really be slow. */
+  async expectHealthy(): Promise<string> {
     const doctor = this.commands(this.#access.credentials ? "etcdctl doctor --user" : "-- etcdctl doctor\n");
     return this.waitFor("healthy report of doctor", async () => {
       const { output } = await this.attempt(doctor);
       const findings = output.match(/^\[(warning|critical)\] +(?!disk| ).*/gm) ?? [];
-      return /^\[ok\] +size:/m.test(output) && findings.every((line) => accepted?.test(line)) && output;
+      return /^\[ok\] +size:/m.test(output) && findings.length === 0 && output;
     });
   }
 

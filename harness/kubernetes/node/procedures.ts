@@ -14,7 +14,7 @@ import { recoverPlain, recoverSecured } from "./recover.js";
 
 export interface Archives {
   readonly current: Archive;
-  /** The last release. */
+  /** The previous release. */
   readonly earlier: Archive;
 }
 
@@ -134,8 +134,7 @@ const rollBack: Procedure = async (operator, archives) => {
   await upgradeFromEarlier(operator, archives);
   await operator.step(`roll back to ${archives.earlier.version}`, 3, () => operator.follow("helm rollback etcd 1\n"));
   await expectVersion(operator, archives.earlier.version);
-  // Version 1.1 reports a working link as broken for good if a request to a pod's old address times out late.
-  await operator.expectHealthy(/^\[warning\] +members: \S+ has no connection to \S+, although both are running\.$/);
+  await operator.expectHealthy();
 };
 
 const refusedRollback: Procedure = async (operator, { current }) => {

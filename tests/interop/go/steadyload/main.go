@@ -1,7 +1,7 @@
 // Command steadyload writes, reads, renews a lease and watches with Go's client in its default configuration until its
 // standard input ends. It prints a line for each failed call, then the number of calls, and exits with 1 if one failed.
 //
-//	steadyload [-timeout 20s] [-require-leader=false] [-renew=false] ENDPOINT...
+//	steadyload [-timeout 20s] [-pause 10ms] [-require-leader=false] [-renew=false] [-lock] [-cacert FILE -user NAME:PASSWORD] ENDPOINT...
 //
 // It prints "ready" when every worker has written once.
 package main
@@ -12,11 +12,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
 	"go.uber.org/zap"
 )
 
@@ -25,8 +28,12 @@ const workers = 8
 var calls, failures, started atomic.Int64
 
 var timeout = flag.Duration("timeout", 20*time.Second, "deadline for a put, a read and a renewal together")
+var pause = flag.Duration("pause", 10*time.Millisecond, "between two rounds of a worker")
 var requireLeader = flag.Bool("require-leader", true, "half of the workers want an error while there is no leader")
 var renew = flag.Bool("renew", true, "renew the lease, which takes a stream")
+var lock = flag.Bool("lock", false, "two sessions take turns with a mutex")
+var caFile = flag.String("cacert", "", "the CA of the members; without it, the client does not use TLS")
+var user = flag.String("user", "", "NAME:PASSWORD")
 
 func count(what string, err error) {
 	calls.Add(1)
@@ -38,7 +45,7 @@ func count(what string, err error) {
 
 func main() {
 	flag.Parse()
-	client, err := clientv3.New(clientv3.Config{Endpoints: flag.Args(), Logger: zap.NewNop()})
+	client, err := connect()
 	if err != nil {
 		fmt.Println(err)
 		os.Exit(2)
@@ -49,6 +56,12 @@ func main() {
 		group.Go(func() { work(running, client, worker) })
 	}
 	group.Go(func() { watch(running, client) })
+	if *lock {
+		var holders atomic.Int64
+		for range 2 {
+			group.Go(func() { contend(running, client, &holders) })
+		}
+	}
 	_, _ = io.Copy(io.Discard, os.Stdin)
 	stop()
 	group.Wait()
@@ -56,6 +69,17 @@ func main() {
 	if failures.Load() > 0 {
 		os.Exit(1)
 	}
+}
+
+func connect() (client *clientv3.Client, err error) {
+	config := clientv3.Config{Endpoints: flag.Args(), Logger: zap.NewNop()}
+	config.Username, config.Password, _ = strings.Cut(*user, ":")
+	if *caFile != "" {
+		if config.TLS, err = (transport.TLSInfo{TrustedCAFile: *caFile}).ClientConfig(); err != nil {
+			return nil, err
+		}
+	}
+	return clientv3.New(config)
 }
 
 // The key's version shows whether a put was applied twice or not at all.
@@ -69,7 +93,7 @@ func work(running context.Context, client *clientv3.Client, worker int) {
 	if count("grant", err); err != nil {
 		return
 	}
-	for version := int64(0); running.Err() == nil; time.Sleep(10 * time.Millisecond) {
+	for version := int64(0); running.Err() == nil; time.Sleep(*pause) {
 		ctx, cancel := context.WithTimeout(base, *timeout)
 		_, putErr := client.Put(ctx, key, "value", clientv3.WithLease(lease.ID))
 		count("put", putErr)
@@ -97,17 +121,49 @@ func work(running context.Context, client *clientv3.Client, worker int) {
 	}
 }
 
-func watch(running context.Context, client *clientv3.Client) {
-	last := int64(0)
-	for response := range client.Watch(running, "steady/", clientv3.WithPrefix()) {
-		for _, event := range response.Events {
-			if last != 0 && event.Kv.ModRevision != last+1 {
-				count("watch", fmt.Errorf("revision %d follows %d", event.Kv.ModRevision, last))
+func contend(running context.Context, client *clientv3.Client, holders *atomic.Int64) {
+	session, err := concurrency.NewSession(client)
+	if count("session", err); err != nil {
+		return
+	}
+	mutex := concurrency.NewMutex(session, "steady-lock")
+	for running.Err() == nil {
+		ctx, cancel := context.WithTimeout(context.Background(), *timeout)
+		err := mutex.Lock(ctx)
+		if count("lock", err); err == nil {
+			if holders.Add(1) > 1 {
+				count("lock", fmt.Errorf("it has two holders"))
 			}
-			last = event.Kv.ModRevision
+			time.Sleep(20 * time.Millisecond)
+			holders.Add(-1)
+			count("unlock", mutex.Unlock(ctx))
+		}
+		cancel()
+	}
+	select {
+	case <-session.Done():
+		count("session", io.ErrUnexpectedEOF)
+	default:
+	}
+}
+
+// The versions of each key show whether an event is missing or repeated.
+func watch(running context.Context, client *clientv3.Client) {
+	versions := map[string]int64{}
+	ended := io.ErrUnexpectedEOF
+	for response := range client.Watch(running, fmt.Sprintf("steady/%d/", os.Getpid()), clientv3.WithPrefix()) {
+		if err := response.Err(); err != nil {
+			ended = err
+		}
+		for _, event := range response.Events {
+			key := string(event.Kv.Key)
+			if last := versions[key]; last != 0 && event.Kv.Version != last+1 && event.Type == clientv3.EventTypePut {
+				count("watch", fmt.Errorf("version %d of %s follows %d", event.Kv.Version, key, last))
+			}
+			versions[key] = event.Kv.Version
 		}
 	}
 	if running.Err() == nil {
-		count("watch", io.ErrUnexpectedEOF)
+		count("watch", ended)
 	}
 }
