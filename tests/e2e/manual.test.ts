@@ -94,8 +94,9 @@ async function help(program: string, words: string[]): Promise<string> {
   return Buffer.concat(pieces).toString().trim();
 }
 
-/** What the page says once for all commands, or shows by its structure. */
+/** What the page says once for all commands, or shows by its structure. The guides have the examples. */
 const repeated = [
+  /^Examples:(\n( .*)?)+/m,
   /\n\nGlobal Flags:(\n .*)+/,
   /\n+Use ".*/g,
   /\n {2}-h, --help .*/,
@@ -109,12 +110,12 @@ async function blocks(program: string, words: string[], summary: string): Promis
   const text = await help(program, [...words, "--help"]);
   const own = [commandLists, ...repeated].reduce((rest, pattern) => rest.replace(pattern, ""), text);
   const [, about = "", usage = "", rest = ""] = /^(.*?)Usage:((?:\n [^\n]+)*)(.*)$/s.exec(own)!;
-  const [examples = "", flags = ""] = rest.split(/^Flags:\n?/m);
+  const [, flags = ""] = rest.split(/^Flags:\n?/m);
   const below = await Promise.all(commandsIn(text).map(([name, line]) => blocks(program, [...words, name], line)));
   if (usage === "" && flags.trim() === "") return below.flat();
   // A long description usually begins with the summary.
   const description = about.startsWith(summary) ? about : `${summary}\n\n${about}`;
-  const parts = usage === "" ? [flags] : [description.trim().replace(/^(?=.)/gm, "  "), flags, examples];
+  const parts = usage === "" ? [flags] : [description.trim().replace(/^(?=.)/gm, "  "), flags];
   const body = parts.map((part) => part.replace(/^\n+|\n+$/g, "")).filter((part) => part !== "");
   const synopsis = usage.trim() || [program, ...words, "[command]"].join(" ");
   return [`${synopsis}\n${body.join("\n\n")}`, ...below.flat()];
@@ -141,7 +142,7 @@ test.each(["etcdctl", "etcdutl"])("docs/reference/%s.md is the program's help", 
   );
   const page = [
     `# ${program} reference\n`,
-    `\`${program} help COMMAND\` and \`--help\` print these texts. \`npx vitest run tests/e2e/manual.test.ts -u\` rewrites this page.\n`,
+    `\`${program} help COMMAND\` and \`--help\` print these texts, with examples. \`npx vitest run tests/e2e/manual.test.ts -u\` rewrites this page.\n`,
     section("Global flags", [options.match(/^ +-.*/gm)!.join("\n")]),
     ...(await Promise.all(sections)),
   ];
