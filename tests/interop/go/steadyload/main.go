@@ -74,6 +74,10 @@ func main() {
 func connect() (client *clientv3.Client, err error) {
 	config := clientv3.Config{Endpoints: flag.Args(), Logger: zap.NewNop()}
 	config.Username, config.Password, _ = strings.Cut(*user, ":")
+	if *lock {
+		// Without it, the client gives a session up if its first renewal takes five seconds, as it can on a busy machine.
+		config.DialTimeout = *timeout
+	}
 	if *caFile != "" {
 		if config.TLS, err = (transport.TLSInfo{TrustedCAFile: *caFile}).ClientConfig(); err != nil {
 			return nil, err
@@ -139,11 +143,12 @@ func contend(running context.Context, client *clientv3.Client, holders *atomic.I
 			count("unlock", mutex.Unlock(ctx))
 		}
 		cancel()
-	}
-	select {
-	case <-session.Done():
-		count("session", io.ErrUnexpectedEOF)
-	default:
+		select {
+		case <-session.Done():
+			count("session", fmt.Errorf("the client no longer renews lease %x", session.Lease()))
+			return
+		default:
+		}
 	}
 }
 
