@@ -153,3 +153,13 @@ test("refusing a small request leaves the windows as they are", () => {
   server.receive(request(1, path, "n".repeat(2000)));
   expect([seen, windows()]).toEqual([["whole 2000"], []]);
 });
+
+test("large requests that have expired unread leave the windows as they are", () => {
+  const { server, seen, windows } = screeningServer();
+  const { connection } = server.server;
+  connection.fellBehind(0);
+  server.advance(3000);
+  connection.fellBehind(3000);
+  server.receive(...[1, 3, 5].map((id) => request(id, path, large("y"), [["grpc-timeout", "2S"]])));
+  expect([seen, windows(), connection.streamCount]).toEqual([["whole 15000"], [], 0]);
+});

@@ -358,9 +358,12 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
 
   /** The call ends with its request if that is on its way, because a response before that would need a reset too. */
   #discard(endStream: boolean): void {
-    if (!endStream && !this.#config.connection.hasNarrowWindows) return this.#giveBack();
+    const isNarrow = this.#config.connection.hasNarrowWindows;
+    if (!endStream && !isNarrow) return this.#giveBack();
     this.#arrive();
-    this.endLater(deadlineStatus, 0);
+    // Such a call keeps the windows narrow, but only a refusal may make them so.
+    if (isNarrow) this.endLater(deadlineStatus, 0);
+    else this.end(deadlineStatus);
   }
 
   /** The request of a unary call has come, or as much of it as is needed to judge it. */
