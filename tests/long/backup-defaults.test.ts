@@ -114,6 +114,19 @@ test("a snapshot that was restored while the original still lived does not succe
   expect(await listBackups(store)).not.toContainEqual(expect.objectContaining({ predecessor: expect.anything() }));
 });
 
+test("a drill from a snapshot, at another address, does not succeed an original that is stopped", async () => {
+  const file = await put("a").then(saveSnapshot);
+  await backUp({}, []).then(() => subject.stop());
+  const drill = await startOther("drill");
+  await drill.restore(file).then(() => drill.stop());
+  await drill.start({ "backup-url": store });
+  await until("an attempt", 60_000, async () => {
+    const { failures, revision } = await viewOf(drill);
+    return failures + revision > 0 || undefined;
+  });
+  expect(await historiesIn(store)).toHaveLength(1);
+});
+
 test("a restored snapshot of another cluster is not backed up into the store", async () => {
   const other = await startOther("other");
   await takeBackup(other.client, store, { fullIntervalMs: 1e12, keptMs: 0 });
@@ -134,6 +147,12 @@ test("a --restore-from that is left over from a move to another store does not b
   await expect(subject.start(flags)).rejects.toThrow(`has gone on in its own backup store, in history ${id}`);
   await subject.start({ ...flags, "abandon-history": id });
   expect((await subject.client.kv.get("b")).count).toBe(0);
+  // The override acts only once.
+  await put("c").then(() => backedUp());
+  await subject.wipe();
+  const ids = (await historiesIn(own)).map((history) => history.id);
+  await expect(subject.start({ ...flags, "abandon-history": id })).rejects.toThrow(`--abandon-history=${ids}`);
+  await subject.start({ ...flags, "abandon-history": ids.join() });
 });
 
 test.each([

@@ -73,16 +73,20 @@ export async function refuseEarlierStore(
   own: Standing,
   abandoned: readonly string[],
 ): Promise<void> {
-  const { current, histories } = own;
-  if (current === undefined || abandoned.includes(current.id) || !ancestryOf(current, histories).has(history.id))
-    return;
+  const { current, undecided, histories } = own;
+  // A cluster that has gone back deliberately writes an undecided history, so `--abandon-history` acts only once.
+  const successors = histories.filter(
+    (each) => (each === current || undecided.includes(each)) && ancestryOf(each, histories).has(history.id),
+  );
+  const latest = successors.findLast(({ id }) => !abandoned.includes(id));
+  if (latest === undefined) return;
   // The source is the same store or a copy of it, and `refuseStaleChoice` has judged the flags.
-  if ((await source.histories()).some(({ id }) => id === current.id)) return;
-  const { last, takenAt } = current.newest;
+  if ((await source.histories()).some(({ id }) => id === latest.id)) return;
+  const { last, takenAt } = latest.newest;
   throw new BackupError(
-    `history ${history.id} was restored before, and the cluster has gone on in its own backup store, in history ${current.id}, ` +
+    `history ${history.id} was restored before, and the cluster has gone on in its own backup store, in history ${latest.id}, ` +
       `up to revision ${last} at ${takenAt.toISOString()}; to restore that, set --restore-from to that store; ` +
-      `to go back deliberately, add --abandon-history=${current.id}`,
+      `to go back deliberately, add --abandon-history=${successors.map(({ id }) => id).join()}`,
   );
 }
 

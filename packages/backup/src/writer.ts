@@ -14,7 +14,7 @@ export interface Provenance {
   readonly predecessorMark?: Mark | undefined;
   /** When the cluster began with a restore, as a Unix time. A snapshot file names no `predecessor`. */
   readonly restoredAtMs?: number | undefined;
-  /** The members in the snapshot file that this member was restored from. */
+  /** The members in the snapshot file that this member was restored from, if its cluster has taken their place. */
   readonly restoredMemberIds?: readonly bigint[] | undefined;
   /** The history that the member has last backed this data directory up into. */
   readonly lastHistory?: string | undefined;

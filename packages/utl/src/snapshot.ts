@@ -265,10 +265,14 @@ async function restore(env: ToolEnv, { args, flags, io }: Invocation): Promise<v
   };
   checkUrls(flags);
   await refuseOutvoted(env, dataDirOf(file));
+  const initial = parseInitialCluster(options.initialCluster);
+  const founders = initial.kind === "invalid" ? [] : [...initial.cluster];
+  const peerUrls = founders.flatMap(([, urls]) => urls);
   const restoreFrom = async (path: string) => {
     if (!isUrl && !(await env.disk.exists(path))) throw new Error(`open ${path}: no such file or directory`);
     const result = await restoreSnapshot(env, { ...options, file: path }).finally(() => bar?.end());
-    return { ...result, memberIds: result.backup === undefined ? await useImage(env, path, memberIdsIn) : [] };
+    if (result.backup !== undefined) return { ...result, memberIds: [] };
+    return { ...result, memberIds: await useImage(env, path, (image) => replacedMemberIds(image, peerUrls)) };
   };
   const { revision, backup, bumpRevision, rows, memberIds } = await withFile(env, file, flags, restoreFrom, [
     parentOf(dataDir),
@@ -281,18 +285,22 @@ async function restore(env: ToolEnv, { args, flags, io }: Invocation): Promise<v
   for (const warning of backup?.warnings ?? []) env.logger.log("warn", warning, { revision });
   const fields = backup === undefined ? {} : backupFields(backup);
   // Go's etcdutl logs these lines too, and etcd's own tests wait for them.
-  const initial = parseInitialCluster(options.initialCluster);
-  for (const [member, urls] of initial.kind === "invalid" ? [] : initial.cluster)
+  for (const [member, urls] of founders)
     env.logger.log("info", "added member", { name: member, "added-peer-peer-urls": urls.map(shownUrl) });
   env.logger.log("info", "restored snapshot", { path: file, "data-dir": dataDir, revision, ...fields });
   if (backup !== undefined) io.out(summaryOf(backup));
   io.out(`${revisionText(bump, revision, bumpRevision)}\n`);
 }
 
-async function memberIdsIn(image: ImageFile): Promise<readonly string[]> {
+/** The snapshot's members, if the new cluster takes over one of their peer URLs. A cluster at other addresses may be a drill. */
+async function replacedMemberIds(image: ImageFile, peerUrls: readonly string[]): Promise<readonly string[]> {
   const ids: string[] = [];
-  await eachRow(image, await openImage(image), "members", (key) => void ids.push(latin1FromBytes(key)));
-  return ids;
+  let isReplaced = false;
+  await eachRow(image, await openImage(image), "members", (key, member) => {
+    ids.push(latin1FromBytes(key));
+    isReplaced ||= peerUrls.some((url) => latin1FromBytes(member).includes(JSON.stringify(url)));
+  });
+  return isReplaced ? ids : [];
 }
 
 type Bump = Parameters<typeof restoreSnapshot>[1]["bumpRevision"];
