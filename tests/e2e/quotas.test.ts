@@ -140,7 +140,11 @@ test("only root changes a rule, whatever keys another user may write", async () 
     await post("txn", { success: [large] }),
     await post("deleterange", range("_", "__etcd-ts/quotas/")),
     await post("deleterange", range("__etcd-ts/quotas0", "`")),
-  ]).toEqual([200, 200, 200]);
+    await post("deleterange", range("__etcd-ts/quotas", "")),
+    await post("deleterange", range("__etcd-ts/quotas0", "")),
+    await post("deleterange", range(key, key)),
+    await post("deleterange", range(`${key}2`, key)),
+  ]).toEqual(Array(7).fill(200));
   expect(await root.quota.delete("kept")).toBe(true);
 });
 

@@ -27,7 +27,7 @@ export function* writesRules(ops: readonly RequestOp[], budget: Budget): Task<bo
       if (latin1FromBytes(request.value.key).startsWith(quotaKeyPrefix)) return true;
     } else if (request?.kind === "requestDeleteRange") {
       const { lo, hi } = latin1Range(latin1FromBytes(request.value.key), latin1FromBytes(request.value.rangeEnd));
-      if (lo < interval.hi && (hi === undefined || hi > interval.lo)) return true;
+      if (lo < interval.hi && (hi === undefined || (hi > interval.lo && hi > lo))) return true;
     } else if (request?.kind === "requestTxn") {
       if ((yield* writesRules(request.value.success, budget)) || (yield* writesRules(request.value.failure, budget)))
         return true;
