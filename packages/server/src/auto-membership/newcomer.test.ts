@@ -162,6 +162,12 @@ test("fewer founders than the size wait until all other members of their cluster
   expect(await calls({ newcomerUrl: urlOf(2) }, { newcomerUrl: urlOf(3) })).toBe("founded");
 });
 
+test("they wait for them also with --restore-from, which may have stayed set since the last restore", async () => {
+  const { newcomer, after } = waiting({}, { flags: { size: 3, restoreFrom: "/backups" } });
+  expect(await after(2000)).toBe("pending");
+  expect(newcomer.description).toContain("only 1 of 3 members");
+});
+
 test("a holder of files that calls during the last round prevents the founding until it is seen empty", async () => {
   const statuses = {};
   const { parts, after } = waiting(statuses, { agreed: { id: "1", founding } });

@@ -237,7 +237,7 @@ export class Newcomer {
 
   /** What the founders alone cannot show. */
   async #objectionToFounding(contacts: readonly Contact[], founderCount: number): Promise<string | undefined> {
-    const { env, config, callers, size } = this.#parts;
+    const { env, callers, size } = this.#parts;
     const [survivor] = this.#survivorUrls;
     if (survivor !== undefined) {
       return `all founders are empty, but ${shownUrl(survivor)} has had the files of a member; if those are gone for good, restart the founders`;
@@ -263,7 +263,7 @@ export class Newcomer {
     }
     // A member that does not show itself may be down or cut off, with the data of a cluster.
     const emptyCount = founderCount + callers.newcomerUrls.length;
-    if (emptyCount < size.value && !config.restoreFrom) {
+    if (emptyCount < size.value) {
       return (
         `all founders are empty, but only ${emptyCount} of ${size.value} members have shown that they are empty; ` +
         "start the others; to begin a new cluster with fewer members, lower --cluster-size"
