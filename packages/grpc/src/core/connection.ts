@@ -66,6 +66,7 @@ export interface ConnectionConfig {
 
 /** The connection's cap allows at least this many messages of any size: several huge responses may complete at once. */
 const largeMessagesMin = 8;
+/** The windows stay narrow for so long after the last refusal. */
 const narrowMs = 2000;
 /** The number of stream table slots that are checked at a time for overdue messages. */
 const placesPerLook = 16_384;
@@ -201,6 +202,7 @@ export class Http2Connection {
     this.#reader.push(chunk, at);
     this.#timeouts.readUpTo(this.#reader, this.#streamFrames.midBlock, nowMs);
     if (this.readDelayMs > 0) this.reportLimit("abandoned-streams");
+    this.#widenWhenDue();
   }
 
   /** What to write to the socket now. Each chunk goes back to the pool once written, with `sent`. */
@@ -370,10 +372,14 @@ export class Http2Connection {
     return this.#windows.isNarrow;
   }
 
-  /** See `ReceiveWindows.narrow`. `review` undoes it once this is no longer called. */
+  /** See `ReceiveWindows.narrow`. It is undone once this is no longer called. */
   narrowWindows(): void {
     this.#narrowUntilMs = this.nowMs + narrowMs;
     if (!this.#windows.isNarrow) this.#windows.narrow(this.#table.list());
+  }
+
+  #widenWhenDue(): void {
+    if (this.#windows.isNarrow && this.nowMs >= this.#narrowUntilMs && !this.#over) this.#windows.widen();
   }
 
   /** Ends a stream at once, for reasons of our own; its sink is not notified. */
@@ -613,7 +619,7 @@ export class Http2Connection {
   }
 
   review(): void {
-    if (this.#windows.isNarrow && this.nowMs >= this.#narrowUntilMs) this.#windows.widen();
+    this.#widenWhenDue();
     if (this.#scheduler.streaming.review()) this.#wantFlush();
   }
 

@@ -148,6 +148,15 @@ test("the windows are wide again soon after the last refusal, and a stream is gi
   expect(windows()).toEqual(["initial 2048", `5 +${fullWindow}`]);
 });
 
+test("a connection in use gets its wide windows back two seconds after the last refusal", () => {
+  const { server, windows } = screeningServer();
+  server.receive(request(1, path, large("n")));
+  server.advance(1900).receive(request(3, path, "y"));
+  expect(windows()).toEqual(["initial 2048"]);
+  server.advance(100).receive(request(5, path, "y"));
+  expect(windows()).toEqual([`initial ${fullWindow}`]);
+});
+
 test("refusing a small request leaves the windows as they are", () => {
   const { server, seen, windows } = screeningServer();
   server.receive(request(1, path, "n".repeat(2000)));
