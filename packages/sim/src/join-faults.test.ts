@@ -65,14 +65,15 @@ test("a member stops and keeps its files while another cluster runs on the machi
   await scenario.settled();
   const [a, b, c] = scenario.cluster.nodes;
   const { memberId } = c;
+  const spare = scenario.add("spare", 3);
   scenario.isolate(c);
   for (const node of [a, b]) scenario.mount(node);
-  scenario.start(a, b);
-  await scenario.settled([a, b]);
+  scenario.start(a, b, spare);
+  await scenario.settled([a, b, spare]);
   expect(c.member).toBeDefined();
   scenario.cluster.fabric.heal();
   await scenario.until("it stops", 30_000, () => c.member === undefined);
-  scenario.stop(a, b);
+  scenario.stop(a, b, spare);
   expect(await scenario.startsWithin(c, 30_000)).toBe(true);
   expect([c.memberId, scenario.hasSetAside(c)]).toEqual([memberId, false]);
 });

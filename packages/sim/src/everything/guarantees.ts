@@ -219,10 +219,10 @@ export const guarantees: readonly Guarantee[] = [
     when: ({ joins, losses }) => !joins && losses < lossesMax,
   },
   {
-    fault: "Every founder is wiped while other members have data",
+    fault: "As many members as `--cluster-size`, with all founders, are empty while others have data",
     outcome: "detected later",
     condition:
-      "If a member with data reaches the founders, they do not create a cluster. Nor do they if their backup store has a history. Otherwise they create a second, empty one, and `doctor` reports that as critical.",
+      "That takes spares or a lowered size. If a member with data reaches the founders, they do not create a cluster. Nor do they if their backup store has a history. Otherwise they create a second, empty one, and `doctor` reports that as critical.",
     incidents: ["wipe-founder"],
     when: hasSpareVoter,
   },

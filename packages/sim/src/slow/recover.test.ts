@@ -20,6 +20,7 @@ test.each(["leader", "follower"])("two voters lose no acknowledged write with th
   await scenario.write(leader, 3);
   scenario.promiseAll();
   // The power fails on both, so that the last write is only in the logs, and not known to be committed.
+  for (const node of [leader, follower]) node.diskFaults = { ...node.diskFaults, keepsUnsynced: 0 };
   scenario.stop(leader, follower);
   const [lost, survivor] = role === "leader" ? [leader, follower] : [follower, leader];
   scenario.start(survivor);

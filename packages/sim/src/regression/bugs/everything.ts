@@ -49,7 +49,8 @@ export const everythingBugs: readonly Bug[] = [
   },
   {
     name: "founder-founds-again",
-    history: "our own: the only founder is wiped, does not hear of the other members, and founds a second cluster",
+    history:
+      "our own: the only founder does not hear of the other members, and so cannot tell a first start from a wipe",
     file: "server/src/auto-membership/callers.ts",
     find: "times.set(url, this.#clock.now());",
     replace: ";",

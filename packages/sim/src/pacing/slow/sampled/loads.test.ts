@@ -1,7 +1,7 @@
 /** Each row has a load of the model, what it needs, and the range of each of its figures. */
 
-import { expect, test } from "vitest";
-import { loads } from "../loads.js";
+import { expect, inject, test } from "vitest";
+import { loads } from "../../loads.js";
 
 const atLeast = (least) => [least, Number.POSITIVE_INFINITY];
 const atMost = (most) => [0, most];
@@ -56,14 +56,20 @@ const rows = [
   ["newcomer", "a smaller limit for several writers", { ms: atMost(1000) }],
 ];
 
-test.each(rows)("%s needs %s", async (name, _mechanism, ranges) => {
-  const figures = await loads[name](1);
-  const isWithin = ([figure, [least, most]]) => figures[figure] >= least && figures[figure] <= most;
-  expect(
-    Object.entries(ranges).filter((range) => !isWithin(range)),
-    JSON.stringify(figures),
-  ).toEqual([]);
-});
+const sample =
+  /^(surge of updates( through a follower)?|slow disk, (120|600) ms|fairness beside large puts|stall of 3 s)$/;
+
+test.each(rows.filter(([name]) => inject("isFullCount") || sample.test(name)))(
+  "%s needs %s",
+  async (name, _mechanism, ranges) => {
+    const figures = await loads[name](1);
+    const isWithin = ([figure, [least, most]]) => figures[figure] >= least && figures[figure] <= most;
+    expect(
+      Object.entries(ranges).filter((range) => !isWithin(range)),
+      JSON.stringify(figures),
+    ).toEqual([]);
+  },
+);
 
 test("every load has a row", () => {
   expect(rows.map(([name]) => name)).toEqual(Object.keys(loads));
