@@ -209,3 +209,11 @@ describe("calls that have waited in their socket", () => {
     expect([begins(390), begins(410)]).toEqual([true, false]);
   });
 });
+
+test("a stall starts no overload on a member that was idle for long before", () => {
+  const rule = new Overload("writes");
+  for (let nowMs = 600_000; nowMs <= 605_000; nowMs += 10) rule.served(nowMs);
+  rule.served(608_000);
+  for (const arrivedMs of [605_100, 606_000]) rule.missed({ timeoutMs: 2000, arrivedMs }, 608_001);
+  expect(rule.missedMsAt(608_001)).toBe(0);
+});

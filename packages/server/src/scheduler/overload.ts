@@ -12,6 +12,7 @@ import type { Cell } from "../metrics/labelled.js";
 import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import type { LimitStatus, Refusal } from "../refusal.js";
 import { overload } from "./limits.js";
+import { Pauses } from "./pauses.js";
 
 /** What the rule needs of a call. */
 export interface TimedCall {
@@ -36,8 +37,7 @@ export class Overload {
   readonly #kind: OverloadKind;
   readonly #metrics: QueueMetrics | undefined;
   readonly #refusals: Cell | undefined;
-  /** The longest time without a served call that waiting calls may still have felt. */
-  readonly #stall = { ms: 0, untilMs: 0 };
+  readonly #pauses = new Pauses();
   /** The time after which calls have lately failed. It is 0 while there is no overload. */
   #missedMs = 0;
   /** When the overload ends, unless another call fails or `#surplus` is positive. */
@@ -119,12 +119,8 @@ export class Overload {
   /** A call has been served. */
   served(nowMs: number): void {
     this.#surplus--;
+    this.#pauses.progressed(nowMs);
     const recent = this.#recent;
-    const stall = this.#stall;
-    if (nowMs - recent.untilMs >= stall.ms || nowMs - stall.untilMs > stall.ms / overload.stalledShare) {
-      stall.ms = nowMs - recent.untilMs;
-      stall.untilMs = nowMs;
-    }
     const spanMs = Math.max(this.#missedMs, overload.rateSpanMsMin);
     if (nowMs - recent.sinceMs > spanMs) {
       recent.count *= spanMs / 2 / (nowMs - recent.sinceMs);
@@ -147,8 +143,8 @@ export class Overload {
     // A cancellation says nothing about the calls that wait until their deadline.
     if (timeoutMs === undefined || nowMs - startedMs < timeoutMs * overload.sameDeadline) return;
     // The backlog of a stall may clear by itself, and refusals would then only add to its failures. Later calls show whether it does.
-    const stallMs = Math.max(nowMs - this.#recent.untilMs, this.#stall.untilMs > startedMs ? this.#stall.ms : 0);
-    if (stallMs < (nowMs - startedMs) * overload.stalledShare) this.#countMiss(startedMs, timeoutMs, nowMs);
+    const isStall = this.#pauses.longestMs(startedMs, nowMs) >= (nowMs - startedMs) * overload.stalledShare;
+    if (!isStall) this.#countMiss(startedMs, timeoutMs, nowMs);
   }
 
   #countMiss(startedMs: number, timeoutMs: number, nowMs: number): void {
