@@ -85,6 +85,11 @@ export interface DiskLock {
   release(): Promise<void>;
 }
 
+/** Whether the locked file is still at its path. If not, its directory may now be another one, such as a restored one. */
+export function isInPlace(lock: DiskLock): boolean {
+  return lock.state?.(0) !== "removed";
+}
+
 /**
  * Receives the milliseconds that the disk took for a synced write of `bytes`, excluding time in queues and the event
  * loop.

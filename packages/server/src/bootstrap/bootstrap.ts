@@ -14,7 +14,7 @@ import { LogLostError } from "../consensus/log-lost-error.js";
 import { noPacing, type PacingLimits, pacingLimits } from "../consensus/pacing.js";
 import { isAlone } from "../consensus/write-place.js";
 import type { Database, DatabaseOptions } from "../database.js";
-import type { DiskLock, Env } from "../env.js";
+import { type DiskLock, type Env, isInPlace } from "../env.js";
 import { type MemoryPlan, memoryPlan } from "../maintenance/memory-plan.js";
 import { memoryLimitsOf } from "../maintenance/memory-quota.js";
 import { Member } from "../member/member.js";
@@ -116,13 +116,13 @@ export async function openMember(env: Env, config: MemberConfig, options: Bootst
       const end = wal.endAtClose;
       // A member that is alone has promised nothing that its database does not hold.
       const hasPeers = opened.member.membership.members().length > 1 || opened.member.quarantine.isWithoutDatabase;
-      if (!isReleased && end !== undefined && hasPeers) {
+      if (!isReleased && end !== undefined && hasPeers && isInPlace(lock)) {
         await recordLogEnd(env, memberDirectory, { ...end, metadata: wal.metadata });
       }
       isReleased = true;
       await lock.release();
     };
-    return { ...opened, lock: { release } };
+    return { ...opened, lock: { ...lock, release } };
   } catch (error) {
     await lock.release();
     throw error;

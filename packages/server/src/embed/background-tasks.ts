@@ -1,7 +1,7 @@
 /** What a member does by itself while it serves clients. */
 
 import type { MemberConfig } from "../config/member-config.js";
-import type { Env } from "../env.js";
+import { type DiskLock, type Env, isInPlace } from "../env.js";
 import { DatabaseKeeper } from "../maintenance/database-keeper.js";
 import { Scrubber } from "../maintenance/scrubber.js";
 import { SpaceSurvey } from "../maintenance/space-survey.js";
@@ -19,13 +19,16 @@ export interface BackgroundTasks {
   stop(): Promise<void>;
 }
 
-export function backgroundTasks(env: Env, config: MemberConfig, member: Member): BackgroundTasks {
+export function backgroundTasks(env: Env, config: MemberConfig, member: Member, lock: DiskLock): BackgroundTasks {
   const backups = isolatedBackups(member, config.backupDir, scheduledBackups(env, member, config, fullIntervalMs));
   const survey = new SpaceSurvey(member, config.metricsLargestPrefixes);
   const scrubber = scrubberOf(member, config);
-  const keeper = new DatabaseKeeper(member);
   const maintenance = autoMaintenance(env, config, member);
   const { dataDir, walDir } = config;
+  const keeper = new DatabaseKeeper(member, {
+    isInPlace: () => isInPlace(lock),
+    hasDatabase: () => env.disk.exists(`${dataDir}/member/CURRENT`),
+  });
   const reserve = new RootReserveMonitor(member, walDir === undefined ? [dataDir] : [dataDir, walDir]);
   return {
     start: () => {
@@ -41,7 +44,7 @@ export function backgroundTasks(env: Env, config: MemberConfig, member: Member):
       survey.stop();
       scrubber.stop();
       reserve.stop();
-      await Promise.all([backups?.stop(), keeper.stop(() => env.disk.exists(`${dataDir}/member/CURRENT`))]);
+      await Promise.all([backups?.stop(), keeper.stop()]);
     },
   };
 }

@@ -11,7 +11,7 @@ import { BootstrapError } from "../config/bootstrap-error.js";
 import { type FeatureGate, featureGateTable } from "../config/feature-gates.js";
 import type { MemberConfig } from "../config/member-config.js";
 import { startFields } from "../config/start-fields.js";
-import type { Env } from "../env.js";
+import { type Env, isInPlace } from "../env.js";
 import type { Member } from "../member/member.js";
 import { MemberMetrics } from "../metrics/member-metrics.js";
 import { NodeDisk } from "../platform/disk/disk.js";
@@ -149,7 +149,7 @@ async function runMember(
     };
     options.onOpened?.(assembled);
     const clients = new ClientSide(env, config, member, { access, tlsInUse, backup, reopen: opening.reopen });
-    const tasks = backgroundTasks(env, config, member);
+    const tasks = backgroundTasks(env, config, member, assembled.lock);
     closeParts = async () => {
       end.expect();
       env.logger.log("info", "closing etcd server", nameFields(config));
@@ -161,7 +161,7 @@ async function runMember(
       await clients.close();
       await backup?.stop(); // After the last write of a client.
       await member.stop();
-      if (!config.memory) await saveJournal(env, config.dataDir, member);
+      if (!config.memory && isInPlace(assembled.lock)) await saveJournal(env, config.dataDir, member);
       await Promise.all([autoMembership?.close(), probes.close()]);
       await access.ports.close();
       await crashes.ended();

@@ -60,7 +60,8 @@ export async function enterCluster(given: Env, config: MemberConfig, options: En
       ? enterWithoutJoin(env, config, { ...options, checks })
       : enterWithJoin(env, { ...config, join: config.join }, { ...options, checks }, guard));
     const connect: EnteredMember["connect"] = (urls) => entered.connect(urls).finally(() => route.end());
-    return { ...entered, connect, lock: { release: () => port.close().finally(() => entered.lock.release()) } };
+    const release = (): Promise<void> => port.close().finally(() => entered.lock.release());
+    return { ...entered, connect, lock: { ...entered.lock, release } };
   } catch (error) {
     await port.close();
     throw error;

@@ -14,6 +14,13 @@ export interface KeptMember {
   defragment(): Promise<Refusal | undefined>;
 }
 
+export interface KeptDirectory {
+  /** False once the directory that the member has locked was deleted, moved or replaced. */
+  isInPlace(): boolean;
+  /** Whether the directory that is now at its path names a database. */
+  hasDatabase(): Promise<boolean>;
+}
+
 const checkEveryMs = 1000;
 /** If the whole data directory is gone, the check of the log stops the member first, and no directory is made again. */
 const findingsMin = 3;
@@ -21,26 +28,28 @@ const retryMs = 30_000;
 
 export class DatabaseKeeper {
   readonly #member: KeptMember;
+  readonly #directory: KeptDirectory;
   #timer: Timer | undefined;
   #saving: Promise<void> | undefined;
   #findings = 0;
   #isStopped = false;
 
-  constructor(member: KeptMember) {
+  constructor(member: KeptMember, directory: KeptDirectory) {
     this.#member = member;
+    this.#directory = directory;
   }
 
   start(): void {
     this.#after(checkEveryMs);
   }
 
-  /** Resolves when the database has a file, or cannot get one. `hasDirectory` says whether the member's directory is still there. */
-  async stop(hasDirectory: () => Promise<boolean>): Promise<void> {
+  /** Resolves when the database has a file, or cannot get one. */
+  async stop(): Promise<void> {
     const wasRunning = this.#timer !== undefined && !this.#isStopped;
     this.#isStopped = true;
     this.#timer?.cancel();
     await this.#saving;
-    if (wasRunning && this.#lacksFile() && (await hasDirectory())) await this.#save();
+    if (wasRunning && this.#lacksFile() && this.#directory.isInPlace()) await this.#save();
   }
 
   /** A damaged database cannot be copied; its repair makes a new file. */
@@ -60,6 +69,10 @@ export class DatabaseKeeper {
 
   async #save(): Promise<void> {
     const { logger } = this.#member;
+    if (!this.#directory.isInPlace() && (await this.#directory.hasDatabase())) {
+      logger.log("error", "the data directory was replaced while this member runs; it still serves the former data");
+      return this.#after(retryMs);
+    }
     logger.log("error", "the database file was deleted, moved or replaced; writing it again, do not kill this member");
     // A failure is logged by the defragmentation.
     const refusal = await this.#member.defragment();

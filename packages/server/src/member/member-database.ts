@@ -29,7 +29,7 @@ export interface MemberDatabasePorts {
   readonly quarantine: Quarantine;
   /** The state has been replaced. Consensus learns of it right after this call. */
   replaced(): void;
-  /** Ends the compactions that have waited for a calmer time; undefined if there is none. */
+  /** Ends the compactions that wait for watchers; undefined if there is none. */
   finishDelayedCompactions(): Promise<void> | undefined;
 }
 
