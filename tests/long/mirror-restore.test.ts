@@ -61,6 +61,26 @@ test.each([
   await again.stop();
 });
 
+test("a mirror that may not read the standby does not copy a restored source over it", async () => {
+  const { source, standby, file, running, all } = await mirrored([]);
+  await source.restore(file);
+  await running.ended;
+  for (const line of [
+    "user add root:r",
+    "user add writer:w",
+    "role add writer",
+    "role grant-permission writer --prefix write a/",
+    "user grant-role writer writer",
+    "auth enable",
+  ]) {
+    expect(await etcdctl(standby.endpoint, line.split(" "))).toMatchObject({ exit: 0 });
+  }
+  const { exit, error } = await mirror(source, standby, ["--dest-user=writer:w"]).ended;
+  expect([exit, error]).toEqual([1, expect.stringContaining("needs permission to read the destination")]);
+  await etcdctl(standby.endpoint, ["auth", "disable", "--user=root:r"]);
+  expect(await keysOf(standby)).toEqual(all);
+});
+
 test("a restored source is recognised after it has passed the checkpoint and compacted", async () => {
   const { source, standby, file, running, all } = await mirrored(standbyFlags);
   await running.stop();

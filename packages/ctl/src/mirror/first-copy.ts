@@ -25,8 +25,10 @@ export async function checkFirstCopy(source: Source, state: SourceState, copy: F
       throw new OtherHistoryError(`the source was once restored or recovered, and a full copy would ${effect}`);
     }
   } catch (error) {
-    // A plain mirror needs no permission to read the destination.
     if (!isEtcdError(error) || error.reason !== "permissionDenied") throw error;
+    throw new OtherHistoryError(
+      "the source was once restored or recovered, and the mirror needs permission to read the destination to see what a full copy would overwrite",
+    );
   }
 }
 
