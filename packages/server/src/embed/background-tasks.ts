@@ -1,8 +1,8 @@
 /** What a member does by itself while it serves clients. */
 
 import type { MemberConfig } from "../config/member-config.js";
-import { type DiskLock, type Env, isInPlace } from "../env.js";
-import { DatabaseKeeper } from "../maintenance/database-keeper.js";
+import type { Env } from "../env.js";
+import { DatabaseKeeper, type KeptDirectory } from "../maintenance/database-keeper.js";
 import { Scrubber } from "../maintenance/scrubber.js";
 import { SpaceSurvey } from "../maintenance/space-survey.js";
 import type { Member } from "../member/member.js";
@@ -19,16 +19,18 @@ export interface BackgroundTasks {
   stop(): Promise<void>;
 }
 
-export function backgroundTasks(env: Env, config: MemberConfig, member: Member, lock: DiskLock): BackgroundTasks {
+export function backgroundTasks(
+  env: Env,
+  config: MemberConfig,
+  member: Member,
+  directory: KeptDirectory,
+): BackgroundTasks {
   const backups = isolatedBackups(member, config.backupDir, scheduledBackups(env, member, config, fullIntervalMs));
   const survey = new SpaceSurvey(member, config.metricsLargestPrefixes);
   const scrubber = scrubberOf(member, config);
   const maintenance = autoMaintenance(env, config, member);
   const { dataDir, walDir } = config;
-  const keeper = new DatabaseKeeper(member, {
-    isInPlace: () => isInPlace(lock),
-    hasDatabase: () => env.disk.exists(`${dataDir}/member/CURRENT`),
-  });
+  const keeper = new DatabaseKeeper(member, directory);
   const reserve = new RootReserveMonitor(member, walDir === undefined ? [dataDir] : [dataDir, walDir]);
   return {
     start: () => {

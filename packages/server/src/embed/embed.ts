@@ -37,6 +37,7 @@ import { ClientSide } from "./client-side.js";
 import { openContinuousBackup } from "./continuous-backup.js";
 import { type EntryOptions, enterCluster } from "./enter-cluster.js";
 import { enableAuthentication, readRootPassword } from "./initial-root.js";
+import { keptDirectory } from "./kept-directory.js";
 import { portServiceOf } from "./leaderless-ports.js";
 import { MemberEnd } from "./member-end.js";
 import { type Opening, Reopener } from "./reopener.js";
@@ -149,7 +150,8 @@ async function runMember(
     };
     options.onOpened?.(assembled);
     const clients = new ClientSide(env, config, member, { access, tlsInUse, backup, reopen: opening.reopen });
-    const tasks = backgroundTasks(env, config, member, assembled.lock);
+    const directory = keptDirectory(env.disk, config.dataDir, assembled.lock, (error) => end.failed(error));
+    const tasks = backgroundTasks(env, config, member, directory);
     closeParts = async () => {
       end.expect();
       env.logger.log("info", "closing etcd server", nameFields(config));

@@ -8,6 +8,7 @@ import { DatabaseFileError } from "../storage/backend/database-file-error.js";
 import { isDamage } from "../storage/checksums/damage.js";
 import { NoRoomError } from "../storage/disk-space.js";
 import { WalError } from "../storage/wal/errors.js";
+import { ReplacedDirectoryError } from "./kept-directory.js";
 
 type EndEnv = Pick<Env, "clock" | "logger" | "process">;
 
@@ -114,7 +115,9 @@ function adviceOn(error: Error): string | undefined {
   if (error instanceof NoRoomError || (error instanceof DiskError && ["ENOSPC", "EDQUOT"].includes(error.code))) {
     return "make room on the disk, and start the member again; see docs/incidents/space.md";
   }
-  if ([DiskError, WalError, DatabaseFileError, LogLostError].some((kind) => error instanceof kind)) {
+  if (
+    [DiskError, WalError, DatabaseFileError, LogLostError, ReplacedDirectoryError].some((kind) => error instanceof kind)
+  ) {
     return "check the disk and the files, and start the member again; see docs/incidents/start.md";
   }
   return isDamage(error) || error instanceof RepairOverdueError ? "see docs/incidents/damaged-data.md" : undefined;

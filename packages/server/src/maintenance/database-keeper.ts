@@ -15,10 +15,10 @@ export interface KeptMember {
 }
 
 export interface KeptDirectory {
-  /** False once the directory that the member has locked was deleted, moved or replaced. */
-  isInPlace(): boolean;
-  /** Whether the directory that is now at its path names a database. */
-  hasDatabase(): Promise<boolean>;
+  /** What is now at the path of the member's directory. */
+  find(): Promise<"own" | "other" | "none">;
+  /** Stops the member, which would otherwise acknowledge writes that no restart finds, and overwrite the other data. */
+  replaced(): void;
 }
 
 const checkEveryMs = 1000;
@@ -49,7 +49,7 @@ export class DatabaseKeeper {
     this.#isStopped = true;
     this.#timer?.cancel();
     await this.#saving;
-    if (wasRunning && this.#lacksFile() && this.#directory.isInPlace()) await this.#save();
+    if (wasRunning && this.#lacksFile() && (await this.#directory.find()) === "own") await this.#save();
   }
 
   /** A damaged database cannot be copied; its repair makes a new file. */
@@ -69,10 +69,7 @@ export class DatabaseKeeper {
 
   async #save(): Promise<void> {
     const { logger } = this.#member;
-    if (!this.#directory.isInPlace() && (await this.#directory.hasDatabase())) {
-      logger.log("error", "the data directory was replaced while this member runs; it still serves the former data");
-      return this.#after(retryMs);
-    }
+    if ((await this.#directory.find()) === "other") return this.#directory.replaced();
     logger.log("error", "the database file was deleted, moved or replaced; writing it again, do not kill this member");
     // A failure is logged by the defragmentation.
     const refusal = await this.#member.defragment();
