@@ -26,8 +26,8 @@ export async function checkFirstCopy(source: Source, state: SourceState, copy: F
     }
   } catch (error) {
     if (!isEtcdError(error) || error.reason !== "permissionDenied") throw error;
-    throw new OtherHistoryError(
-      "the source was once restored or recovered, and the mirror needs permission to read the destination to see what a full copy would overwrite",
+    throw new Error(
+      "the source was once restored or recovered, so the destination may have the only copy of writes that the source has lost; the mirror needs permission to read the destination, so that it can check that",
     );
   }
 }
