@@ -25,6 +25,7 @@ const Kind = {
   truncate: 7,
   syncBegin: 8,
   syncEnd: 9,
+  link: 10,
 } as const;
 
 const flagDurable = 1;
@@ -237,6 +238,8 @@ export class PowerLoss {
         return this.#name(path, undefined, sequence);
       case Kind.rename:
         return this.#rename(path, secondPath, sequence);
+      case Kind.link:
+        return this.#name(secondPath, this.#lookUp(path), sequence);
       case Kind.write:
         return this.#file(operation).change({ sequence, data, offset, isDurable: (flags & flagDurable) !== 0 });
       case Kind.truncate:

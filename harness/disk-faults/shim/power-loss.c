@@ -32,7 +32,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { CREATE = 1, MAKE_DIRECTORY, RENAME, UNLINK, REMOVE_DIRECTORY, WRITE, TRUNCATE, SYNC_BEGIN, SYNC_END };
+enum { CREATE = 1, MAKE_DIRECTORY, RENAME, UNLINK, REMOVE_DIRECTORY, WRITE, TRUNCATE, SYNC_BEGIN, SYNC_END, LINK };
 enum { FLAG_DURABLE = 1, FLAG_FAILED = 2 };
 
 struct header {
@@ -326,6 +326,17 @@ int renameat(int from_at, const char *from, int to_at, const char *to) {
 }
 
 int rename(const char *from, const char *to) { return renameat(AT_FDCWD, from, AT_FDCWD, to); }
+
+int linkat(int from_at, const char *from, int to_at, const char *to, int flags) {
+  CHANGE;
+  char full[PATH_MAX], second[PATH_MAX];
+  int is_from = absolute(from_at, from, full), is_to = absolute(to_at, to, second);
+  int result = (int)syscall(SYS_linkat, from_at, from, to_at, to, flags);
+  if (result == 0 && is_from && is_to) record(LINK, 0, full, second, 0, 0, NULL, 0, 0);
+  return result;
+}
+
+int link(const char *from, const char *to) { return linkat(AT_FDCWD, from, AT_FDCWD, to, 0); }
 
 int unlinkat(int at, const char *path, int flags) {
   CHANGE;
