@@ -101,7 +101,8 @@ test("the directory of a member that was killed gives a snapshot, and becomes Go
   expect(JSON.parse(run("hashkv", saved, "-w", "json"))).toMatchObject({ hash: before.hash });
   run("convert", "--data-dir", dataDirectory);
   expect(readdirSync(dataDirectory)).toEqual(["member"]);
-  expect(readdirSync(join(dataDirectory, "member")).sort()).toEqual(["snap", "wal"]);
+  // Go etcd ignores the record of the restore, which the backups need if etcd-ts runs here again.
+  expect(readdirSync(join(dataDirectory, "member")).sort()).toEqual(["restored-from", "snap", "wal"]);
   const again = spawnSync(etcdutl, ["convert", "--data-dir", dataDirectory], { encoding: "utf8" });
   expect(again.stderr).toContain("Go etcd may start from it as it is");
   await process.boot();
