@@ -75,6 +75,7 @@ export interface EtcdClientOptions {
 export interface TransportClientOptions {
   readonly transport: Transport;
   readonly clock?: ClientClock | undefined;
+  /** As for endpoints. */
   readonly credentials?: EtcdClientOptions["credentials"];
   /** All keys begin with it on the server, and are named without it here, those of locks and elections too; "" = none. */
   readonly namespace?: Bytes | undefined;

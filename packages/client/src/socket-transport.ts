@@ -106,7 +106,7 @@ export class SocketTransport implements Transport {
     return this.#servers.some(({ why }) => why === "");
   }
 
-  /** How to reach a member that refuses gRPC, as a quarantined one does, once all endpoints have failed. */
+  /** @internal How to reach a member that refuses gRPC, as a quarantined one does, once all endpoints have failed. */
   get refusingMember(): { readonly target: Endpoint["target"]; readonly tls: (() => DialTls) | undefined } | undefined {
     const server = this.mayStillConnect ? undefined : this.#servers.find(({ why }) => isRefusalText(why));
     return server && { target: server.endpoint.target, tls: server.isSecure ? this.#tls : undefined };
