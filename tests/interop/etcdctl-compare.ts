@@ -333,7 +333,7 @@ function withoutHeader(bytes: Buffer): string {
 
 /** What our tools have besides: in help and in completions. */
 const ownCommands =
-  /^[ \t]*(?:(?:backup|doctor|export|import|quota|replace|space|top)|(?:backup|convert|doctor|dump|export|import|quota|replace|restore|salvage|save|space|status|top|verify)\s+\S.* (?:\(runs etcdutl\)|Go etcd starts from|as text|prefix as JSON|or \.env file|etcdctl for a running one|backup in a directory|keeps the quorum|live keys and history|rate limit related commands|lagging watchers|what to do|against its checksums|lists what is lost))\n/gm;
+  /^[ \t]*(?:(?:backup|doctor|export|import|quota|replace|space|top)|(?:backup|cert|convert|doctor|dump|export|import|quota|replace|restore|salvage|save|space|status|top|verify)\s+\S.* (?:\(runs etcdutl\)|Go etcd starts from|as text|prefix as JSON|or \.env file|etcdctl for a running one|backup in a directory|keeps the quorum|live keys and history|rate limit related commands|lagging watchers|what to do|against its checksums|lists what is lost|certificates of a cluster))\n/gm;
 
 /** `--debug` lets the gRPC library speak, below the settings. */
 function withoutGrpcLog(text: string): string {
@@ -377,6 +377,7 @@ function normalizeText(text: string, step: Omit<Step, "args">): string {
     // Our restore says which revision the cluster gets, and its help says how that is chosen.
     .replace(/^(?:When its members start, the|The) new cluster .*\n/m, "")
     .replace("; 0 keeps it and all history. Without this flag, the clock decides", "")
+    .replace("disallowed if it is 0", "disallowed otherwise")
     .replace(addedFlags, "")
     // Addresses in the trace of a panicking etcdctl.
     .replace(/goroutine 1 \[running\][\s\S]*/, "TRACE")
