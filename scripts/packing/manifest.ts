@@ -1,6 +1,6 @@
 /** The manifest of a package in its tarball. */
 
-import { type Manifest, manifestOf } from "../../harness/packaging/manifests.js";
+import { librariesOf, type Manifest, manifestOf } from "../../harness/packaging/manifests.js";
 
 /** The client's entry points, which CommonJS programs can load too: the path of each module without its extension, by subpath. */
 export const clientEntryPoints: Readonly<Record<string, string>> = {
@@ -36,13 +36,12 @@ export function serverExport(directory: string): object {
 
 /** It names none of our other packages, because Yarn and Bun ask the registry even for `bundleDependencies`. */
 export function packedManifest(name: string): object {
-  const { dependencies = {}, devDependencies: _, exports = {}, ...rest }: Manifest = manifestOf(name);
-  const libraries = Object.entries(dependencies).filter(([dependency]) => !dependency.startsWith("@etcd-ts/"));
+  const { devDependencies: _, exports = {}, ...rest }: Manifest = manifestOf(name);
   const compiled = Object.entries(exports).map(([subpath, { types, default: code }]) => [
     subpath,
     { types, default: code },
   ]);
-  const manifest = { ...rest, dependencies: Object.fromEntries(libraries), exports: Object.fromEntries(compiled) };
+  const manifest = { ...rest, dependencies: librariesOf(name), exports: Object.fromEntries(compiled) };
   // With `module: commonjs`, TypeScript 5 ignores `exports`, and reads `types` and `typesVersions`.
   if (name === "server") {
     const exported = { ...manifest.exports, ".": serverExport("./dist") };

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { manifestOf } from "../../harness/packaging/manifests.js";
+import { manifestOf, partsOf } from "../../harness/packaging/manifests.js";
 import { repository } from "../../harness/repository.js";
 import { clientEntryPoints, clientExport, packedManifest, serverExport } from "../../scripts/packing/manifest.js";
 
@@ -17,11 +17,13 @@ it("no packed manifest names another package of ours", () => {
   }
 });
 
-it.each(published)("%s keeps its entry points, and its libraries", (name) => {
+it.each(published)("%s keeps its entry points, and names the libraries of all its parts", (name) => {
   const { exports, dependencies } = packedManifest(name);
   expect(Object.keys(exports)).toEqual(Object.keys(manifestOf(name).exports));
-  const libraries = Object.keys(manifestOf(name).dependencies ?? {}).filter((each) => !each.startsWith("@etcd-ts/"));
-  expect(Object.keys(dependencies)).toEqual(libraries);
+  const needed = [name, ...partsOf(name)].flatMap((part) => Object.entries(manifestOf(part).dependencies ?? {}));
+  const libraries = needed.filter(([each]) => !each.startsWith("@etcd-ts/"));
+  for (const [library, range] of libraries) expect(dependencies[library], library).toBe(range);
+  expect(new Set(Object.keys(dependencies))).toEqual(new Set(libraries.map(([library]) => library)));
 });
 
 it("the whole package exports the client as the SDK's does, with CommonJS for require", () => {
