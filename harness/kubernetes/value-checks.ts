@@ -51,7 +51,12 @@ async function checkNulls(): Promise<void> {
     await render(values).then(
       (manifest) => assert.doesNotMatch(manifest, /<nil>|%!|: +[,}]|: $|value: "(\/etc\/etcd\/\w+\/)?"/m, path),
       // A feature that is turned off while its settings remain is refused with advice.
-      (error) => assert.match(String(error), /execution error.*( needs |no effect without)/, `${path}: ${error}`),
+      (error) =>
+        assert.match(
+          String(error),
+          /execution error.*( needs |no effect without|set tls\.peer\.enabled)/,
+          `${path}: ${error}`,
+        ),
     );
   }
   const probes = Object.keys(await containerOf({ probes: null })).filter((key) => key.endsWith("Probe"));
