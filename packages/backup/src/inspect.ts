@@ -117,7 +117,8 @@ async function inspect(
     const status = history === current ? "current" : undecided.includes(history) ? "undecided" : undefined;
     const writer = await writerIn(backups, history, signal);
     const missingEnd = await missingEndOf(backups, history, signal);
-    const problems = missingEnd === undefined ? report.problems : [...report.problems, missingEnd];
+    const problems =
+      missingEnd === undefined || missingEnd.mayBeLag ? report.problems : [...report.problems, missingEnd.text];
     reports.push({ ...report, problems, sizeBytes: totalBytesOf(history.files), ...(status && { status }), ...writer });
   }
   return reports;

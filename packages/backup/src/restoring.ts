@@ -178,7 +178,7 @@ async function search(
     const missingEnd = await missingEndOf(repository, history, undefined);
     return {
       ...best,
-      warnings: [...best.warnings, ...laterThan(history, histories), ...(missingEnd ? [missingEnd] : [])],
+      warnings: [...best.warnings, ...laterThan(history, histories), ...(missingEnd ? [missingEnd.text] : [])],
     };
   }
   const failure = await failureOf(directory, history, revision, causes);

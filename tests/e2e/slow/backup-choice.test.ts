@@ -1,6 +1,6 @@
 /** Which history a restore takes from a store that release 1.0.0 also writes to, and from a copy of a store. */
 
-import { cpSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { findRestorePoint, listBackups, Repository, takeBackup } from "@etcd-ts/backup";
 import { expect, test } from "vitest";
@@ -66,6 +66,15 @@ test("verify fails, and a restore warns, when the newest files are gone", async 
   const { revision } = (await subject.client.kv.get("b")).header;
   const problem = `the newest files are missing: the backups end at revision ${revision - 1}, but had reached revision ${revision}`;
   await expect(verify()).rejects.toMatchObject({ code: 1, stdout: expect.stringContaining(`Problem: ${problem}`) });
+  expect((await read((backups) => findRestorePoint(backups, undefined))).warnings).toEqual([problem]);
+
+  // A copy of a continuous backup may lag this much, but whoever restores it still loses that revision.
+  const sign = join(
+    store,
+    readdirSync(store).find((name) => /^\..*alive/.test(name)),
+  );
+  writeFileSync(sign, JSON.stringify({ ...JSON.parse(readFileSync(sign, "utf8")), isRepeated: true }));
+  expect(await verify()).not.toContain("Problem");
   expect((await read((backups) => findRestorePoint(backups, undefined))).warnings).toEqual([problem]);
   await backUp();
   expect(await verify()).not.toContain("Problem");

@@ -13,14 +13,14 @@ async function storeWith(sign) {
 }
 
 test.each([
-  ["a backup that lags", { storedRevision: 5, timeMs: 900_000 }, false],
-  ["the sign of an earlier release", { timeMs: 900_000 }, false],
-  ["a copy that was made during a continuous backup", { storedRevision: 6, timeMs: 60_000 }, false],
-  ["minutes of a continuous backup that are gone", { storedRevision: 6, timeMs: 200_000 }, true],
-  ["a single backup that is gone", { storedRevision: 6, timeMs: 51_000, isRepeated: false }, true],
+  ["a backup that lags", { storedRevision: 5, timeMs: 900_000 }, undefined],
+  ["the sign of an earlier release", { timeMs: 900_000 }, undefined],
+  ["a copy that was made during a continuous backup", { storedRevision: 6, timeMs: 60_000 }, { mayBeLag: true }],
+  ["minutes of a continuous backup that are gone", { storedRevision: 6, timeMs: 200_000 }, { mayBeLag: false }],
+  ["a single backup that is gone", { storedRevision: 6, timeMs: 51_000, isRepeated: false }, { mayBeLag: false }],
 ])("whether the end is missing with %s", async (_, sign, expected) => {
   const { repository, history } = await storeWith(sign);
-  expect((await missingEndOf(repository, history)) !== undefined).toBe(expected);
+  expect(await missingEndOf(repository, history)).toEqual(expected && { ...expected, text: expect.any(String) });
 });
 
 test("a file that was stored after the listing is not missing", async () => {
@@ -28,5 +28,5 @@ test("a file that was stored after the listing is not missing", async () => {
   const listed = { ...history, newest: history.files[0] };
   expect(await missingEndOf(repository, listed)).toBeUndefined();
   rmSync(history.newest.path);
-  expect(await missingEndOf(repository, listed)).toContain("end at revision 3, but had reached revision 5");
+  expect((await missingEndOf(repository, listed)).text).toContain("end at revision 3, but had reached revision 5");
 });
