@@ -70,7 +70,7 @@ export const diskBugs: readonly Bug[] = [
     find: "await file.writeAndSync(end.batchOffset, [lastBatch]);",
     replace: "await file.write(end.batchOffset, [lastBatch]);",
     replay: {
-      seed: 52,
+      seed: 59,
       overrides: { ...small, faults: ["sync-error", "power-loss"], faultIntervalMs: 300, clients: 10 },
     },
   },
@@ -82,7 +82,7 @@ export const diskBugs: readonly Bug[] = [
     replace: "!isOneFlipFromZero",
     unitTest: "server/src/storage/wal/tail.test.ts",
     replay: {
-      seed: 2602,
+      seed: 2806,
       // Values that make the length of most records a power of two.
       overrides: {
         ...alone,

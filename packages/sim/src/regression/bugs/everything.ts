@@ -45,7 +45,7 @@ export const everythingBugs: readonly Bug[] = [
     file: "server/src/auto-membership/identity-facts.ts",
     find: "voterIds.length > 2 ||",
     replace: "voterIds.length > 2 || own.members.length === 0 ||",
-    replay: run(2, ["old-copy"], oneFounder),
+    replay: run(12, ["old-copy"], oneFounder),
   },
   {
     name: "founder-founds-again",

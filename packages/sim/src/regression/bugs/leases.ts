@@ -72,7 +72,7 @@ export const leasesBugs: readonly Bug[] = [
     find: "if (!lessor.isExpired(id, judgedAtMs())) continue;",
     replace: "",
     replay: {
-      seed: 144,
+      seed: 150,
       overrides: {
         ...small,
         faults: ["disk-slow"],

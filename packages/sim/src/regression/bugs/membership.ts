@@ -38,7 +38,7 @@ export const membershipBugs: readonly Bug[] = [
     find: 'if (outcome.kind === "refused" || !isNeeded) end(outcome);',
     replace: "end(outcome);",
     unitTest: "sim/src/removal.test.ts",
-    replay: { seed: 110, overrides: removals },
+    replay: { seed: 121, overrides: removals },
   },
   {
     name: "last-voter-leads-beside-go",

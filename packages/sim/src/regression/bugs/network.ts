@@ -30,6 +30,6 @@ export const networkBugs: readonly Bug[] = [
     find: "this.#interrupt = reject; pieces.next().then(resolve, reject);",
     replace: 'pieces.next().then(resolve, (error) => error.name === "SilenceError" || reject(error));',
     unitTest: "server/src/storage/snapshot/received-snapshots.test.ts",
-    replay: { seed: 98, overrides: silentSnapshots },
+    replay: { seed: 100, overrides: silentSnapshots },
   },
 ];

@@ -28,7 +28,7 @@ export const peerMessagesBugs: readonly Bug[] = [
     find: "raft.respondToRead(message, index); return; }",
     replace:
       "const last = readOnly.heartbeatContext(); if (last !== undefined) confirmReads(raft, message.from, readOnly.position(last)); raft.respondToRead(message, index); return; }",
-    replay: { seed: 48, overrides: { ...deposedLeaders, faults: ["pause", "delay"], faultIntervalMs: 400 } },
+    replay: { seed: 52, overrides: { ...deposedLeaders, faults: ["pause", "delay"], faultIntervalMs: 400 } },
   },
   {
     name: "read-request-without-quorum",

@@ -11,7 +11,7 @@ export const readsBugs: readonly Bug[] = [
     find: "if (!round.ids.has(new DataView(context.buffer, context.byteOffset, 8).getBigUint64(0))) {",
     replace: "if (false) {",
     replay: {
-      seed: 795,
+      seed: 799,
       overrides: {
         ...small,
         faults: ["hold", "delay"],
@@ -41,7 +41,7 @@ export const readsBugs: readonly Bug[] = [
     find: "if (!raft.committedInOwnTerm()) raft.readsBeforeFirstCommit.push(message); else ",
     replace: "",
     replay: {
-      seed: 62,
+      seed: 66,
       overrides: {
         ...small,
         faults: ["kill", "disk-slow"],

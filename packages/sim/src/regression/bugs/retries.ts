@@ -62,7 +62,7 @@ export const retriesBugs: readonly Bug[] = [
     find: "if (positionIndex < this.#since.index || positionRevision < this.#since.revision) return false;",
     replace: "",
     replay: {
-      seed: 5,
+      seed: 6,
       overrides: { ...retrying, members: 1, faults: ["kill"], snapshotCount: 10, snapshotCatchupEntries: 50 },
     },
   },

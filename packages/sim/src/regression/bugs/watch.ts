@@ -26,7 +26,7 @@ export const watchBugs: readonly Bug[] = [
     file: "store/src/watch/watch-hub.ts",
     find: "stream.addVictim(watcher, batch);",
     replace: "stream.addVictim(watcher, { ...batch, events: batch.events.slice(-1) });",
-    replay: { seed: 4, overrides: { ...slowWatchers } },
+    replay: { seed: 5, overrides: { ...slowWatchers } },
   },
   {
     name: "compacted-watcher-silent",
