@@ -150,8 +150,7 @@ async function runMember(
     };
     options.onOpened?.(assembled);
     const clients = new ClientSide(env, config, member, { access, tlsInUse, backup, reopen: opening.reopen });
-    const directory = keptDirectory(env.disk, config.dataDir, assembled.lock, (error) => end.failed(error));
-    const tasks = backgroundTasks(env, config, member, directory);
+    const tasks = backgroundTasks(env, config, member, keptDirectory(env.disk, config.dataDir, assembled.lock, failed));
     closeParts = async () => {
       end.expect();
       env.logger.log("info", "closing etcd server", nameFields(config));
