@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { Authority } from "../../../../../harness/certificates/authority.js";
-import { TrustStore } from "./trust.js";
+import { Authority } from "../../../../../../harness/certificates/authority.js";
+import { TrustStore } from "../trust.js";
 
 it("trusts Node's built-in authorities only while no variable replaces the system's", () => {
   const directory = mkdtempSync(join(tmpdir(), "etcd-ts-trust-"));
