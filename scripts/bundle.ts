@@ -82,7 +82,8 @@ for (const { directory, programs, libraries, threads } of bundles) {
       treeshake: { moduleSideEffects: [{ test: /node_modules.fs-native-extensions/, sideEffects: false }] },
       logLevel: "warn",
       // One file for the program: a member that only prints its version loads it whole, most of it unread.
-      checks: { ineffectiveDynamicImport: false, eval: name in programs },
+      // Which files a command loads is checked by loaded-modules.test.ts.
+      checks: { ineffectiveDynamicImport: false, ineffectiveChunkOptimization: false, eval: name in programs },
       write: false,
       output: {
         format: "cjs",

@@ -7,8 +7,10 @@
 const onDemand =
   "async_hooks|child_process|crypto|dgram|dns|fs/promises|http|https|os|readline|timers/promises|tls|tty|v8|worker_threads|zlib";
 
-/** For a default or namespace import, the next line converts the module. */
-const builtinImport = new RegExp(String.raw`^let ([\w$]+) = require\("node:(?:${onDemand})"\);$(?:\n\1 = .*;$)?`, "gm");
+const builtinImport = new RegExp(String.raw`^let ([\w$]+) = require\("node:(?:${onDemand})"\);$`, "gm");
+
+/** For a default or namespace import, a later line converts the module. It has to wait until the module is loaded. */
+const conversion = /^([\w$]+) = [\w$.]*__toESM\(\1\b.*;$/gm;
 
 /** The files that the commands of etcdctl share, such as that of tables. They only define things, so their order does not matter. */
 const chunkImport = /^const ([\w$]+) = require\("\.\/etcdctl-[\w-]+\.cjs"\);$/gm;
@@ -18,10 +20,14 @@ const chunkImport = /^const ([\w$]+) = require\("\.\/etcdctl-[\w-]+\.cjs"\);$/gm
  * to list, so code must read them by name.
  */
 export function withModulesOnDemand(code: string): string {
-  return code.replace(builtinImport, onFirstRead).replace(chunkImport, onFirstRead);
-}
-
-function onFirstRead(lines: string, name: string): string {
-  const load = lines.replace(/^(?:let|const) /, "");
-  return `let ${name} = new Proxy({}, { get: (_, member) => { ${load} return ${name}[member]; } });`;
+  const deferred = new Set(Array.from(code.matchAll(builtinImport), ([, name]) => name));
+  const conversions = new Map(Array.from(code.matchAll(conversion), ([line, name]) => [name, line]));
+  const onFirstRead = (line: string, name: string): string => {
+    const load = `${line.replace(/^(?:let|const) /, "")} ${conversions.get(name) ?? ""}`;
+    return `let ${name} = new Proxy({}, { get: (_, member) => { ${load} return ${name}[member]; } });`;
+  };
+  return code
+    .replace(conversion, (line, name: string) => (deferred.has(name) ? "" : line))
+    .replace(builtinImport, onFirstRead)
+    .replace(chunkImport, onFirstRead);
 }
