@@ -421,7 +421,7 @@ async function openRows(tokens: string | undefined): Promise<{ rows: readonly Ro
   const grantMessage = new MessageWriter(16).uint(1, 600).finish();
   const grant = { path: LeasePath.grant, message: grantMessage, size: grantMessage.length };
   const fill = unaryRow([makeClient()], "fill", () => prepared(put));
-  for (let filled = 0; filled < keyCount; ) filled += await fill.round();
+  for (let filled = 0; filled < keyCount;) filled += await fill.round();
   if (tokens !== undefined) {
     await addUsers(etcd.clientUrls);
     token = await logIn(etcd.clientUrls, "reader", { enable: true });

@@ -79,7 +79,7 @@ function sizeOf(path) {
 
 function readInto(buffer, fd) {
   try {
-    for (let size = 0; ; ) {
+    for (let size = 0; ;) {
       const count = readSync(fd, buffer, size, buffer.length - size, size);
       if (count === 0) return buffer.subarray(0, size);
       size += count;

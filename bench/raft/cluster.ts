@@ -110,7 +110,7 @@ class Member {
 export function runCluster({ entries, batch, size }: ClusterOptions, now: () => number): number {
   const members = ids.map((id) => new Member(id));
   const settle = () => {
-    for (let worked = true; worked; ) {
+    for (let worked = true; worked;) {
       worked = false;
       for (const member of members) worked = member.work(members) || worked;
     }
@@ -123,7 +123,7 @@ export function runCluster({ entries, batch, size }: ClusterOptions, now: () => 
   const proposals = new Arena();
   const first = leader.applied;
   const start = now();
-  for (let proposed = 0; proposed < entries; ) {
+  for (let proposed = 0; proposed < entries;) {
     for (let i = 0; i < batch && proposed < entries; i++, proposed++) {
       const at = proposals.reserve(size);
       const refusal = leader.node.propose(proposals.block.subarray(at, at + size));

@@ -96,7 +96,7 @@ export function writeDatasets(directory: string): Promise<string[]> {
 export function readDataset(files: readonly string[], name: DataName): Pod[] {
   const bytes = readFileSync(files.find((file) => file.startsWith(`${name}=`))?.slice(name.length + 1) ?? "");
   const records: Pod[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const keyEnd = at + 8 + bytes.readUInt32BE(at);
     const end = keyEnd + bytes.readUInt32BE(at + 4);
     records.push({ key: bytes.subarray(at + 8, keyEnd), value: bytes.subarray(keyEnd, end) });

@@ -39,7 +39,7 @@ export class Meter {
   /** The CPU time of a process once it is idle, so that its garbage collection and its compiler count for the work that caused them. */
   async idleCpuMs(pid: number): Promise<number> {
     const deadlineMs = performance.now() + busyMsMax;
-    for (let before = await this.cpuMs(pid); ; ) {
+    for (let before = await this.cpuMs(pid); ;) {
       await sleep(idleMs);
       const now = await this.cpuMs(pid);
       if (now - before < idleMs / 20 || performance.now() > deadlineMs) return now;

@@ -38,7 +38,7 @@ export async function makeHistory(layout: Layout, origin: Origin, root: string, 
 
 /** An election may cut a put short; the contents are read afterwards, so it does not matter whether it counted. */
 async function write({ client }: EmbeddedEtcd, value: string, count: number): Promise<void> {
-  for (let i = 0, failures = 0; i < count; ) {
+  for (let i = 0, failures = 0; i < count;) {
     try {
       await client.client.kv.put(`${value.split("-")[0]}/${i}`, value);
       i++;

@@ -50,7 +50,7 @@ export type Draw = () => number;
 export function readShimLog(file: string): readonly LoggedOperation[] {
   const bytes = readFileSync(file);
   const operations: LoggedOperation[] = [];
-  for (let at = 0; at + headerBytes <= bytes.length; ) {
+  for (let at = 0; at + headerBytes <= bytes.length;) {
     if (bytes.readUInt32LE(at) !== magic) throw new Error(`${file}: no record at ${at}`);
     const pathEnd = at + headerBytes + bytes.readUInt16LE(at + 6);
     const secondEnd = pathEnd + bytes.readUInt16LE(at + 36);
@@ -335,7 +335,7 @@ function contentAfter(file: FileNode, { draw, keptShare }: Chance): Uint8Array {
       if (change.isDurable === true || draw() < keptShare) content.apply(change);
       continue;
     }
-    for (let lo = 0; lo < data.length; ) {
+    for (let lo = 0; lo < data.length;) {
       const hi = Math.min(data.length, (Math.floor((offset + lo) / sectorBytes) + 1) * sectorBytes - offset);
       if (draw() < keptShare) content.apply({ sequence, data: data.subarray(lo, hi), offset: offset + lo });
       lo = hi;

@@ -57,8 +57,7 @@ export interface OneofModel {
 
 /** Fields of a message in the order of the .proto file, a oneof at its first member's place. */
 export type Member =
-  | { readonly kind: "field"; readonly field: FieldModel }
-  | { readonly kind: "oneof"; readonly oneof: OneofModel };
+  { readonly kind: "field"; readonly field: FieldModel } | { readonly kind: "oneof"; readonly oneof: OneofModel };
 
 export interface MessageModel extends TypeRef {
   readonly members: readonly Member[];

@@ -50,7 +50,7 @@ export async function run(args: readonly string[]): Promise<{ passed: number; fa
   let passed = 0;
   let failed = 0;
   let logged = 0;
-  for (let done = 0; done < count; ) {
+  for (let done = 0; done < count;) {
     const probes: Probe[] = [];
     for (; done < count && probes.length < batchSize; done++) probes.push(...makeProbes(random));
     const responses = await askGo(
@@ -156,7 +156,7 @@ async function askGo(program: string, frames: readonly Uint8Array[]): Promise<Go
 
 function parseResponses(output: Buffer): GoResponse[] {
   const responses: GoResponse[] = [];
-  for (let at = 0; at < output.length; ) {
+  for (let at = 0; at < output.length;) {
     const ok = output[at] === 1;
     const end = at + 5 + output.readUInt32LE(at + 1);
     responses.push({ ok, bytes: new Uint8Array(output.subarray(at + 5, end)) });

@@ -148,7 +148,7 @@ describe("attacks on one connection", () => {
     const wide = concat(clientPreface, settings({ 4: 0x7fff_ffff }), windowUpdate(0, 0x7000_0000));
     reader.write(concat(wide, ...Array.from({ length: 100 }, (_, i) => request(2 * i + 1, "/t.T/Endless", ""))));
     reader.pause();
-    for (let quiet = 0; quiet < quietRounds; ) {
+    for (let quiet = 0; quiet < quietRounds;) {
       const before = unread;
       await unary(honest, "/test.Echo/Unary", empty);
       quiet = unread > 0 && unread === before ? quiet + 1 : 0;

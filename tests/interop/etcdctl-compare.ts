@@ -280,14 +280,14 @@ async function runDuring(side: Side, during: readonly (readonly string[])[]): Pr
 }
 
 async function untilPrinted(side: Side, args: readonly string[]): Promise<void> {
-  for (const deadlineMs = performance.now() + commandTimeoutMs; performance.now() < deadlineMs; ) {
+  for (const deadlineMs = performance.now() + commandTimeoutMs; performance.now() < deadlineMs;) {
     if ((await runTool(side, side.stockEtcdctl, args, {})).stdout !== "") return;
   }
   throw new Error(`etcdctl ${args.join(" ")} has printed nothing within ${commandTimeoutMs} ms`);
 }
 
 async function untilWatched(side: Side, isReached: (watchers: number) => boolean): Promise<void> {
-  for (const deadlineMs = performance.now() + watcherTimeoutMs; performance.now() < deadlineMs; ) {
+  for (const deadlineMs = performance.now() + watcherTimeoutMs; performance.now() < deadlineMs;) {
     const metrics = (await side.member.get("/metrics"))?.body ?? "";
     if (isReached(Number(/^etcd_debugging_mvcc_watcher_total (\S+)$/m.exec(metrics)?.[1] ?? 0))) return;
   }

@@ -73,7 +73,7 @@ class Administration {
 
   /** Ends with authentication off, so that anybody may look. */
   async run(changes: number): Promise<void> {
-    for (let done = 0; done < changes; ) if (await this.#isDone(() => this.#change())) done++;
+    for (let done = 0; done < changes;) if (await this.#isDone(() => this.#change())) done++;
     if (this.#isOn) await this.#disable();
   }
 

@@ -180,7 +180,7 @@ async function driveLearner(first: Etcd & { readonly peerUrl: string }, client: 
   await until("promotion", 20_000, () => client.cluster.memberPromote(id).catch(() => undefined));
   // The loop is held up for longer than two heartbeats.
   await until("late heartbeat", 20_000, async () => {
-    for (const end = performance.now() + 400; performance.now() < end; );
+    for (const end = performance.now() + 400; performance.now() < end;);
     return first.member.metrics.heartbeatSendFailures > 0 || undefined;
   });
 }

@@ -39,7 +39,7 @@ const backend = new BufferedBackend({
 });
 
 const { wal, last } = await openLog();
-for (let index = last + 1; index <= entriesMax; ) {
+for (let index = last + 1; index <= entriesMax;) {
   const entries: Entry[] = [];
   for (let count = 1 + Math.floor(draw() * 8); count > 0 && index <= entriesMax; count--)
     entries.push(entryOf(index++));

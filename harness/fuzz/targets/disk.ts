@@ -77,7 +77,7 @@ const records = await Promise.all(samples.map(looseRecords));
 function asLog(input: Uint8Array): Uint8Array {
   const frames: Uint8Array[] = [];
   let crc = 0;
-  for (let at = 0; at + looseHeaderBytes <= input.length; ) {
+  for (let at = 0; at + looseHeaderBytes <= input.length;) {
     const type = input[at] ?? 0;
     const end = at + looseHeaderBytes + (((input[at + 1] ?? 0) << 8) | (input[at + 2] ?? 0));
     const data = input.slice(at + looseHeaderBytes, end);

@@ -146,7 +146,7 @@ function receiveAll(
 ): void {
   let nowMs = 0;
   const flush = (): void => {
-    for (let sentBytes = -1; sentBytes !== 0; ) {
+    for (let sentBytes = -1; sentBytes !== 0;) {
       sentBytes = 0;
       for (const { bytes, lengthBytes } of connection.flush()) {
         sentBytes += lengthBytes;

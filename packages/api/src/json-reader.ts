@@ -65,7 +65,7 @@ export class JsonReader {
   /** Reads on. True when all has been read. Throws JsonError, whose message may be shown to the sender. */
   step(): boolean {
     const scanner = this.#scanner;
-    for (const from = scanner.end; scanner.end - from < stepBytes; ) {
+    for (const from = scanner.end; scanner.end - from < stepBytes;) {
       const token = scanner.next();
       if (token === "end") {
         if (this.#fault !== undefined) throw this.#fault;

@@ -26,7 +26,7 @@ export function reflectionResponse(request: Uint8Array): Uint8Array {
   let host = emptyBytes;
   let query = { kind: 0, argument: emptyBytes };
   beginMessage(request, 0, request.length);
-  for (let at = 0; at < request.length; ) {
+  for (let at = 0; at < request.length;) {
     const tag = readTag(request, at, request.length);
     if ((tag & 7) !== lengthDelimited) {
       at = skipField(request, tag, cursor, request.length);

@@ -16,7 +16,7 @@ export function isV2MetadataRequest(data: Uint8Array): boolean {
   const texts = new Map<number, string>();
   try {
     beginMessage(data, 0, data.length);
-    for (let pos = 0; pos < data.length; ) {
+    for (let pos = 0; pos < data.length;) {
       const tag = readTag(data, pos, data.length);
       if (tag !== methodTag && tag !== pathTag) pos = skipField(data, tag, cursor, data.length);
       else {

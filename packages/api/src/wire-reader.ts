@@ -325,7 +325,7 @@ export function mergeRepeated(bytes: Uint8Array, start: number, end: number, rul
 
 /** Each occurrence must be whole by itself: one that is cut would be made good by the next. */
 function checkFields(bytes: Uint8Array, start: number, end: number): void {
-  for (let pos = start; pos < end; ) {
+  for (let pos = start; pos < end;) {
     const tag = readTag(bytes, pos, end);
     pos = skipField(bytes, tag, cursor, end);
   }

@@ -52,7 +52,7 @@ export class DirectoryStore implements ObjectStore {
       const file = await open(path, "r");
       try {
         const buffer = new Uint8Array(pieceBytes);
-        for (let offset = 0; ; ) {
+        for (let offset = 0; ;) {
           const { bytesRead } = await file.read(buffer, 0, pieceBytes, offset);
           if (bytesRead === 0) return;
           throwIfAborted(signal);

@@ -11,8 +11,7 @@ import { Sample, sum } from "./proof.js";
  * beginning in common with it, but nothing of its end is left: a cluster that was restored to an earlier state looks the same.
  */
 export type Finding =
-  | { readonly kind: "confirms" | "suggests" | "silent" }
-  | { readonly kind: "contradicts"; readonly reason: string };
+  { readonly kind: "confirms" | "suggests" | "silent" } | { readonly kind: "contradicts"; readonly reason: string };
 
 export const confirms: Finding = { kind: "confirms" };
 export const suggests: Finding = { kind: "suggests" };

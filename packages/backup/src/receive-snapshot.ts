@@ -33,7 +33,7 @@ export async function receiveSnapshot(
   let heldBytes = 0;
   for await (const { blob, version: announced, remainingBytes } of client.maintenance.snapshot(options)) {
     version ||= announced;
-    for (let at = 0; at < blob.length; ) {
+    for (let at = 0; at < blob.length;) {
       const part = blob.subarray(at, at + held.length - heldBytes);
       held.set(part, heldBytes);
       heldBytes += part.length;

@@ -87,7 +87,7 @@ export class S3Store implements ObjectStore {
   async *get(name: string, signal?: CancelSignal): AsyncGenerator<Uint8Array> {
     let offset = 0;
     let version: string | undefined;
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       const input = { ...this.#object(name), ...(offset === 0 ? {} : { Range: `bytes=${offset}-`, IfMatch: version }) };
       const response = await this.#send("read", name, signal, (options) => this.#s3.getObject(input, options));
       const body = response.Body as Readable;

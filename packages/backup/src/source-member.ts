@@ -81,7 +81,7 @@ export class SourceMember {
   async journalAfter(index: number): Promise<MemberJournal | undefined> {
     const { signal, timeoutMs } = this.#options;
     let journal: (MemberJournal & { readonly changes: StateChange[]; readonly timestamps: Timestamp[] }) | undefined;
-    for (let afterIndex = index; ; ) {
+    for (let afterIndex = index; ;) {
       const page = await this.#client.maintenance.journal({ afterIndex, signal, timeoutMs }).catch((error: unknown) => {
         if (!isEtcdError(error) || error.code !== Code.unimplemented) throw error;
       });

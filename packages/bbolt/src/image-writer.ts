@@ -141,7 +141,7 @@ function* layOutBucket(name: string, source: SizeSource, pageSize: number): Gene
   let count = 0;
   leaves.finish();
   const levels: Page[][] = [leaves.pages];
-  for (let level = leaves.pages; level.length > 1; ) {
+  for (let level = leaves.pages; level.length > 1;) {
     const filler = new PageFiller(pageSize);
     for (const { firstKey } of level) {
       filler.add(firstKey, firstKey.length);

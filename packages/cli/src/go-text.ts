@@ -135,7 +135,7 @@ export function writeQuoted(bytes: Uint8Array, target: DataView, offset: number)
   const { quotedForms, quotedLengths } = byteForms();
   let at = offset;
   target.setUint8(at++, quotationMark);
-  for (let i = 0; i < bytes.length; ) {
+  for (let i = 0; i < bytes.length;) {
     const byte = bytes[i] as number;
     const length = byte < 0xc2 ? 0 : sequenceLength(bytes, i);
     if (length === 0) {

@@ -60,9 +60,7 @@ export function formatDuration(ms: number): string {
 }
 
 export type IntegerText =
-  | { readonly kind: "integer"; readonly value: number }
-  | { readonly kind: "syntax" }
-  | { readonly kind: "range" };
+  { readonly kind: "integer"; readonly value: number } | { readonly kind: "syntax" } | { readonly kind: "range" };
 
 const integerPattern = /^([-+]?)(0[xX](_?[0-9a-fA-F])+|0[bB](_?[01])+|0[oO]?(_?[0-7])+|0|[1-9](_?[0-9])*)$/;
 

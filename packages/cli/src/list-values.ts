@@ -9,7 +9,7 @@
 export function parseList(value: string): readonly string[] {
   const text = value.replaceAll("\r\n", "\n").replace(/\r$/, "");
   const items: string[] = [];
-  for (let at = skipLineBreaks(text, 0); at < text.length; ) {
+  for (let at = skipLineBreaks(text, 0); at < text.length;) {
     const isQuoted = text[at] === '"';
     const form = isQuoted ? /"((?:[^"]|"")*)("?)/y : /([^",\n]*)/y;
     form.lastIndex = at;

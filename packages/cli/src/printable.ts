@@ -21,7 +21,7 @@ export function escapeControls(text: string): string {
     units[end++] = unit;
     units[end++] = unit >> 8;
   };
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const point = text.codePointAt(at) ?? 0;
     const escapes = needsEscape(point);
     for (const next = at + (point > 0xffff ? 2 : 1); at < next; at++) {

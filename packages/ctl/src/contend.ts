@@ -15,7 +15,7 @@ export async function contend<T>(
   client: EtcdClient,
   { ttl, interruption, acquire, hold }: Contention<T>,
 ): Promise<void> {
-  for (let isWaiting = true; isWaiting; ) {
+  for (let isWaiting = true; isWaiting;) {
     const session = await Session.create(client, { ttl, signal: interruption });
     try {
       const acquired = await acquire(session);

@@ -407,7 +407,7 @@ export class Raft {
 
   /** The index of the first configuration change that is not applied and comes before `end`. */
   #nextConfChange(end: number): number | undefined {
-    for (let lo = this.log.applied + 1; lo < end; ) {
+    for (let lo = this.log.applied + 1; lo < end;) {
       const page = this.log.slice(lo, end, scanPageSize);
       if (page === "compacted") throw new RaftError("invalid-storage", "unapplied entries were compacted");
       const change = page.find((entry) => entry.type !== EntryType.normal);

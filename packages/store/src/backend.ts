@@ -15,16 +15,7 @@
 import type { Fetches } from "./fetches.js";
 
 export type BucketName =
-  | "alarm"
-  | "auth"
-  | "authRoles"
-  | "authUsers"
-  | "cluster"
-  | "key"
-  | "lease"
-  | "members"
-  | "members_removed"
-  | "meta";
+  "alarm" | "auth" | "authRoles" | "authUsers" | "cluster" | "key" | "lease" | "members" | "members_removed" | "meta";
 
 /** All buckets, in byte order of their names. */
 export const bucketNames: readonly BucketName[] = [

@@ -153,7 +153,7 @@ export class DataDirectory {
 
   async #lock({ isShared }: Access): Promise<DiskLock> {
     const { clock, disk } = this.#env;
-    for (const startedAt = clock.now(); ; ) {
+    for (const startedAt = clock.now(); ;) {
       const lock = await (isShared
         ? tryLockForReading(disk, directoriesOf(this.#path))
         : disk.lock(`${this.#member}/LOCK`));

@@ -143,7 +143,7 @@ export class ContinuousBackup {
   async #loop(): Promise<void> {
     const { signal } = this.#closing;
     const { intervalMs = defaults.intervalMs } = this.#options;
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       const startedAt = performance.now();
       try {
         await this.ship();
@@ -159,7 +159,7 @@ export class ContinuousBackup {
   }
 
   async #step(): Promise<void> {
-    for (let isComplete = false; !isComplete; ) {
+    for (let isComplete = false; !isComplete;) {
       if (this.#fullReason !== undefined || this.#foreignFile !== undefined) await this.#endShipment();
       const shipment = this.#shipment ?? (await this.#begin());
       const startedAt = Date.now();

@@ -37,7 +37,7 @@ export class Standby {
   }
 
   async #run(client: EtcdClient, directory: string, limits: BufferLimits, revision: number): Promise<void> {
-    for (let after: number | undefined = revision; after !== undefined; ) {
+    for (let after: number | undefined = revision; after !== undefined;) {
       const [earlier, buffer]: [RecordBuffer | undefined, RecordBuffer] = [
         this.#buffer,
         new RecordBuffer(directory, after, limits),

@@ -68,7 +68,7 @@ export async function checkRecords(
   pacer: Pacer,
 ): Promise<SpanCheck> {
   const digester = digesterOf(proof);
-  for (let knownAfter = Math.max(since, buffer?.after ?? 0); ; ) {
+  for (let knownAfter = Math.max(since, buffer?.after ?? 0); ;) {
     const check = new SpanCheck(proof.records ?? { after: proof.revision, spans: [] }, knownAfter);
     const visit: RecordVisitor = (record) => {
       check.add(record.main, digester.ofRecord(record));

@@ -145,7 +145,7 @@ export function causeOf({ origins }: Listing, id: string): Cause {
  */
 export function lineOf(standing: Standing, id: string | undefined): readonly History[] {
   const line: History[] = [];
-  for (let next = id; ; ) {
+  for (let next = id; ;) {
     const history = standing.histories.find((each) => each.id === next);
     if (history === undefined || line.includes(history)) return [];
     line.push(history);

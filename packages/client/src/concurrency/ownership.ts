@@ -117,7 +117,7 @@ export class Ownership {
     const call = { signal: this.#over.signal, metadata: this.#metadata };
     let header = this.#header;
     let isReadDue = false;
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       const watched = header && (await this.#watchFrom(header, isReadDue ? rereadMs : undefined));
       if (watched === "deleted") return;
       if (watched === "failed" || isReadDue) await backOff(client, failures++, call.signal);

@@ -255,7 +255,7 @@ class Announcer<T> implements Announcement<T> {
       const { signal } = bounds;
       bounds.endWith(session.lost, () => session.lost.reason);
       let header: ResponseHeader | undefined = written;
-      for (let failures = 0; !signal.aborted; ) {
+      for (let failures = 0; !signal.aborted;) {
         try {
           if (header !== undefined) await waitForDeletion(client, [this.#key], header, { signal, metadata });
           header = undefined;

@@ -119,7 +119,7 @@ export async function lead(
   check("the callback of lead", work, is.function);
   const { ttl, metadata, signal: given } = checkOptions("lead", options, leadRules);
   return boundedInScope(client, { signal: given }, async ({ signal }) => {
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       const term = await holdLeadership(client, name, value, { ttl, signal, metadata });
       const ending = new Bounds(client.clock, { signal });
       ending.endWith(term.signal, () => term.signal.reason);

@@ -22,7 +22,7 @@ export async function* keyHistory(
   key: string,
   call: LoopCall,
 ): AsyncGenerator<Event, void, undefined> {
-  for (let compacted = 0, hasYielded = false; ; ) {
+  for (let compacted = 0, hasYielded = false; ;) {
     try {
       const { header, kvs } = await client.kv.get(key, { ...call, keysOnly: true });
       const [oldest] = compacted === 0 ? [] : (await client.kv.get(key, { ...call, revision: compacted })).kvs;

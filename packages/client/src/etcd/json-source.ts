@@ -46,7 +46,7 @@ export class Source {
   #divide(): ReadonlyMap<string | number, Member> {
     const { text } = this.#document;
     const members = new Map<string | number, Member>();
-    for (let headStart = this.start + 1; ; ) {
+    for (let headStart = this.start + 1; ;) {
       let at = skipSpace(text, headStart);
       if (isClosing(text.charCodeAt(at))) return members;
       let key: string | number = members.size;

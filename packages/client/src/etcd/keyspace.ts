@@ -147,7 +147,7 @@ export class Keyspace<T, Input = T> {
   async remainingTtl(key: string, wait: CallOptions = {}): Promise<number | undefined> {
     const name = this.#entries.fullKey(key);
     const call = wholeCall(this.#client.clock, checkOptions("remainingTtl", wait, rulesOf.remainingTtl));
-    for (let expired = 0n; ; ) {
+    for (let expired = 0n; ;) {
       const [kv] = (await this.#client.kv.get(name, call)).kvs;
       if (kv === undefined) return undefined;
       if (kv.lease === 0n) return Number.POSITIVE_INFINITY;

@@ -78,7 +78,7 @@ export class Listing<T> {
     let { revision = 0 } = options;
     let remaining = options.limit || Number.POSITIVE_INFINITY;
     const limit = Math.min(remaining, pageLimit);
-    for (let range = rangeOf(this.#entries.prefix, options); ; ) {
+    for (let range = rangeOf(this.#entries.prefix, options); ;) {
       const { header, kvs, more } = await this.#read(range, options, { ...call, limit, revision, keysOnly });
       if (revision <= 0) revision = header.revision;
       if (!keysOnly) await this.#entries.prepare(kvs, call);

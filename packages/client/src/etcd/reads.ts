@@ -24,7 +24,7 @@ export async function readKeys(
   call: CallOptions,
 ): Promise<(KeyValue | undefined)[]> {
   const pairs: (KeyValue | undefined)[] = [];
-  for (let count = txnOpsMax; pairs.length < keys.length; ) {
+  for (let count = txnOpsMax; pairs.length < keys.length;) {
     const reads = keys.slice(pairs.length, pairs.length + count).map((key) => op.get(key, { revision }));
     try {
       const response = await client.kv.txn({ success: reads }, call);

@@ -3,14 +3,7 @@
 import { Code, isCode, messageOf } from "./gateway.js";
 
 export type FailureCause =
-  | "notPermitted"
-  | "unavailable"
-  | "damaged"
-  | "noSpace"
-  | "tooLarge"
-  | "leaseEnded"
-  | "compacted"
-  | "commonName";
+  "notPermitted" | "unavailable" | "damaged" | "noSpace" | "tooLarge" | "leaseEnded" | "compacted" | "commonName";
 
 /** These share their status codes with other errors. */
 const messages: readonly (readonly [RegExp, FailureCause])[] = [

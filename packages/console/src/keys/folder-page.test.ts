@@ -15,7 +15,7 @@ function askOf(entries: Record<string, string>) {
 
 async function pages(entries, ranges = [allKeys]) {
   const found = [];
-  for (let from = "\0"; from !== undefined; ) {
+  for (let from = "\0"; from !== undefined;) {
     const page = await readFolderPage(askOf(entries), { prefix: "", separator: "/", ranges }, from);
     found.push(page.rows);
     from = page.next;

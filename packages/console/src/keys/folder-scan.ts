@@ -11,8 +11,7 @@ import type { KeyRange } from "../basics/ranges.js";
 import type { KeyValue, RangeQuery, RangeResult } from "../gateway/api.js";
 
 export type Child =
-  | { readonly kind: "folder"; readonly prefix: ByteText }
-  | { readonly kind: "key"; readonly entry: KeyValue };
+  { readonly kind: "folder"; readonly prefix: ByteText } | { readonly kind: "key"; readonly entry: KeyValue };
 
 export interface FolderPlace {
   /** What the names of all in it begin with, and are shown without. */

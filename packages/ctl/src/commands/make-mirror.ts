@@ -170,7 +170,7 @@ async function copyAll(
 ): Promise<Progress["lastPut"]> {
   const range = prefix.length === 0 ? { fromKey: true } : { rangeEnd: prefixRangeEnd(prefix) };
   let newest: KeyValue | undefined;
-  for (let next = prefix; ; ) {
+  for (let next = prefix; ;) {
     const { kvs, more } = await client.kv.get(next, { ...range, revision, limit: batchKeys });
     for (const pair of kvs) if (pair.modRevision > (newest?.modRevision ?? 0)) newest = pair;
     for (let i = 0; i < kvs.length; i += putsMax) {

@@ -157,7 +157,7 @@ class Replacement {
     this.#io.out(`Member ${shown} is a learner. Start it with an empty data directory and\n\n${settings}\n`);
     const signal = this.#io.interruption();
     if (staysLearner) this.#io.out("If it is a replica, also give it --replica.\n");
-    for (let hasStarted = false; ; ) {
+    for (let hasStarted = false; ;) {
       if (!hasStarted) {
         const request = (): Promise<MemberListResponse> => client.cluster.memberList({ ...timed, linearizable: false });
         hasStarted = (await this.#retriedIdempotent(request)).members.some(

@@ -189,7 +189,7 @@ const pageKeysMax = 1000;
 /** Pages are as long as the last one lets hope that a megabyte is. */
 async function readKeys(client: EtcdClient, revision: number, usage: SpaceUsage): Promise<void> {
   let next: Uint8Array = zeroByte;
-  for (let limit = 10; ; ) {
+  for (let limit = 10; ;) {
     const { kvs, more } = await client.kv.get(next, { fromKey: true, limit, revision, serializable: true });
     let bytes = 0;
     for (const kv of kvs) {

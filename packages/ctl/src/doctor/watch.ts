@@ -98,7 +98,7 @@ function openSession(base: URL, { tls }: Connected, beganMs: number): Session {
 
 /** Runs `step` again and again, the last time at the end of the watch, unless it returns false. */
 async function repeat({ now }: Session, intervalMs: number, step: () => Promise<boolean>): Promise<void> {
-  for (let isLast = false; (await step()) && !isLast && now() < watchMs; ) {
+  for (let isLast = false; (await step()) && !isLast && now() < watchMs;) {
     isLast = now() + intervalMs >= watchMs;
     await delay(Math.min(intervalMs, watchMs - now()));
   }

@@ -36,8 +36,7 @@ interface Request {
 
 /** Text stands for the operations that a line leaves out. */
 type Operation =
-  | string
-  | { readonly request_put?: Request; readonly request_delete_range?: Request; readonly request_txn?: Request };
+  string | { readonly request_put?: Request; readonly request_delete_range?: Request; readonly request_txn?: Request };
 
 /**
  * `certain`: the line says that its call made the revision. `probable`: the call fits the key and the revision, but a

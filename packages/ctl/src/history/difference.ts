@@ -35,7 +35,7 @@ function edits(before: readonly string[], after: readonly string[]): readonly st
     }
   }
   const lines: string[] = [];
-  for (let [i, j] = [0, 0]; i < before.length || j < after.length; ) {
+  for (let [i, j] = [0, 0]; i < before.length || j < after.length;) {
     if (before[i] === after[j]) {
       lines.push(`  ${before[i++]}`);
       j++;

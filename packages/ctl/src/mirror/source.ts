@@ -99,7 +99,7 @@ export class Source {
     start: Progress,
     signal?: AbortSignal,
   ): AsyncGenerator<{ readonly changes: readonly Change[]; readonly progress: Progress }, never> {
-    for (let progress = start; ; ) {
+    for (let progress = start; ;) {
       try {
         for await (const { changes, revision } of this.#watch(progress.revision, signal)) {
           const put = changes.findLast(({ type }) => type === Event_EventType.PUT)?.kv;

@@ -15,7 +15,7 @@ export class BlockList {
   }
 
   append(bytes: Uint8Array, start: number, end: number): void {
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const offset = this.#sizeBytes % blockBytes;
       if (offset === 0) this.#blocks.push(freeBlocks.pop() ?? new Uint8Array(blockBytes));
       const size = Math.min(end - at, blockBytes - offset);

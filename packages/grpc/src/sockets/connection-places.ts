@@ -123,7 +123,7 @@ export class ConnectionPlaces {
 
   /** The longest idle connection, which is then the last candidate. */
   #findIdle(): TrackedConnection | undefined {
-    for (let looked = false; ; ) {
+    for (let looked = false; ;) {
       const candidate = this.#candidates.at(-1);
       if (candidate === undefined) {
         if (looked || !this.#look()) return undefined;

@@ -608,7 +608,7 @@ class ModelGroup {
 
   /** Delivers and works until nothing is left to do. Removed nodes are switched off. */
   #settle(members: readonly ModelNode[]): void {
-    for (let worked = true; worked; ) {
+    for (let worked = true; worked;) {
       worked = false;
       const messages = this.#network;
       this.#network = [];

@@ -42,12 +42,7 @@ export interface Situation {
 }
 
 export type ChangeKind =
-  | "add-learner"
-  | "promote"
-  | "remove-replaced"
-  | "remove-dead"
-  | "remove-surplus"
-  | "remove-learner";
+  "add-learner" | "promote" | "remove-replaced" | "remove-dead" | "remove-surplus" | "remove-learner";
 
 export type Plan =
   | { readonly kind: ChangeKind | "transfer-leadership"; readonly subject: Candidate }

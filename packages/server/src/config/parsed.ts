@@ -1,7 +1,6 @@
 /** The result of reading text from outside: a value, or what is wrong with the text. */
 export type Parsed<Value> =
-  | { readonly kind: "ok"; readonly value: Value }
-  | { readonly kind: "refused"; readonly error: string };
+  { readonly kind: "ok"; readonly value: Value } | { readonly kind: "refused"; readonly error: string };
 
 export function accepted<Value>(value: Value): Parsed<Value> {
   return { kind: "ok", value };

@@ -41,7 +41,7 @@ export class Reopener<Opened> {
   /** Resolves when the first opening is ready, or one that has taken its place. */
   async start(): Promise<void> {
     this.#latest = this.#open({ isReopening: false });
-    for (let awaited: Promise<Opened> | undefined; awaited !== this.#latest; ) {
+    for (let awaited: Promise<Opened> | undefined; awaited !== this.#latest;) {
       awaited = this.#latest;
       await Promise.allSettled([awaited]);
     }

@@ -207,7 +207,7 @@ export class CorruptionMonitor {
    */
   async #blame(own: KeyValueHash, ballots: Ballots): Promise<readonly bigint[]> {
     const { clock, membership } = this.#member;
-    for (const deadline = clock.now() + undecidedMsMax; this.#leads; ) {
+    for (const deadline = clock.now() + undecidedMsMax; this.#leads;) {
       const { wrong, isSplit } = judge(ballots, membership.members());
       const differs = [...ballots.values()].some(({ opinion }) => opinion !== own.hash && opinion !== "damaged");
       if (differs && this.#hasSoleVoter) this.#data.doubt({ isDisputed: true });

@@ -97,7 +97,7 @@ export class WriteSpace {
   #isWalBehind(): boolean {
     const { stableIndex } = this.#ports.log;
     const written = this.#written;
-    for (let next = this.#forwarded[written.count]; next !== undefined && next.index <= stableIndex; ) {
+    for (let next = this.#forwarded[written.count]; next !== undefined && next.index <= stableIndex;) {
       written.bytes += next.bytes;
       next = this.#forwarded[++written.count];
     }

@@ -15,7 +15,7 @@ beforeEach(() => {
 
 /** Ticks for so long, the last one late by so much. */
 function pass(seconds: number, lateMs = 0): void {
-  for (const end = now + seconds * 1000; now < end; ) {
+  for (const end = now + seconds * 1000; now < end;) {
     now += 100;
     if (now === end) now += lateMs;
     lastHour.ticked(now);

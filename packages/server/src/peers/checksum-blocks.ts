@@ -53,7 +53,7 @@ export class BlockReader {
   /** Returns false if the stream is damaged. The reader keeps the chunk, which must not change. */
   push(chunk: Uint8Array): boolean {
     const head = this.#head;
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#headBytes < blockHeadBytes) {
         while (this.#headBytes < blockHeadBytes && at < chunk.length)
           head.setUint8(this.#headBytes++, chunk[at++] ?? 0);

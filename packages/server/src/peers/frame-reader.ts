@@ -68,7 +68,7 @@ export class FrameReader {
   /** Consumes `length` bytes, which must have arrived. */
   skip(length: number): void {
     assert(length <= this.#available, "what is skipped has arrived");
-    for (let left = length; left > 0; ) {
+    for (let left = length; left > 0;) {
       const count = Math.min(left, (this.#chunks[0]?.length ?? 0) - this.#offset);
       this.#consume(count);
       left -= count;

@@ -79,7 +79,7 @@ export class StreamWriter {
     if (attached === undefined || attached.blocked || this.#queue.length === 0) return;
     const queue = this.#queue;
     this.#queue = [];
-    for (let next = 0; next < queue.length; ) {
+    for (let next = 0; next < queue.length;) {
       const first = next;
       let sizeBytesMax = 0;
       while (next < queue.length && sizeBytesMax < joinedBytesMax)

@@ -116,7 +116,7 @@ export class FairQueue<Item> {
 
   /** Takes the next item out; with `isEligible`, the next of a flow that passes it. */
   shift(isEligible?: (flow: Flow) => boolean): Queued<Item> | undefined {
-    for (let passed = 0; this.#depth > 0 && passed < this.#round.length; ) {
+    for (let passed = 0; this.#depth > 0 && passed < this.#round.length;) {
       const state = this.#round.first as FlowState<Item>;
       const mayRun = isEligible?.(state.flow) !== false;
       if (mayRun && state.creditMs > 0 && state.waiting.length > 0) return this.#begin(state);

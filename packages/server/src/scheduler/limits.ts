@@ -57,16 +57,7 @@ export const workQueues: Readonly<Record<WorkQueueName, WorkLimits>> = {
   background: { weight: 1, costMsMin: sliceMs },
 };
 export type WorkQueueName =
-  | "gets"
-  | "reads"
-  | "transfers"
-  | "json"
-  | "locks"
-  | "bulk"
-  | "watch-sync"
-  | "scrapes"
-  | "console"
-  | "background";
+  "gets" | "reads" | "transfers" | "json" | "locks" | "bulk" | "watch-sync" | "scrapes" | "console" | "background";
 
 /** All queues. Those added here wait for something other than time: memory, a thread or room in the log. */
 export const queueLimits: Readonly<Record<QueueName, QueueLimits>> = {

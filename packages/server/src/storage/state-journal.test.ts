@@ -98,7 +98,7 @@ test("it notes the time at most once a second, and only after a change; pages ha
     journal.noteTime(i * 1000);
   }
   const seen = { changes: [], timestamps: [] };
-  for (let after = 0, more = true; more; ) {
+  for (let after = 0, more = true; more;) {
     const page = journal.pageAfter(after);
     seen.changes.push(...page.changes);
     seen.timestamps.push(...page.timestamps);

@@ -88,7 +88,7 @@ export class EventLoop implements Clock {
   }
 
   spend(cpuMs: number): void {
-    for (let leftMs = cpuMs; leftMs > 1e-9; ) {
+    for (let leftMs = cpuMs; leftMs > 1e-9;) {
       const beganMs = this.#nowMs;
       const ranMs = this.#pass(leftMs, 1);
       leftMs -= ranMs;

@@ -169,7 +169,7 @@ export class Replica {
     const loop = this.#loop;
     const beganMs = loop.now();
     const endMs = beganMs + loop.budget.turnMs("apply");
-    for (let sliceMs = 0; this.#mayApply && loop.now() < endMs && sliceMs < applySliceMs; ) {
+    for (let sliceMs = 0; this.#mayApply && loop.now() < endMs && sliceMs < applySliceMs;) {
       const entry = this.#log[this.applied++] as Entry;
       const entryBeganMs = loop.now();
       loop.spend(entry.applyMs);

@@ -122,7 +122,7 @@ export class ModelSocket {
 /** Removes the first `count` bytes of the chunks, and returns them as one. */
 function take(chunks: Uint8Array[], count: number): Uint8Array {
   const parts: Uint8Array[] = [];
-  for (let left = count; left > 0; ) {
+  for (let left = count; left > 0;) {
     const chunk = chunks.shift() as Uint8Array;
     if (chunk.length > left) chunks.unshift(chunk.subarray(left));
     parts.push(chunk.subarray(0, left));

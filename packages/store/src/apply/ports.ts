@@ -82,8 +82,7 @@ export type Access = "read" | "write";
 export type LeaseKeys = Pick<LeaseTable, "firstKey">;
 
 export type AuthResult =
-  | { readonly kind: "done"; readonly response: Uint8Array }
-  | { readonly kind: "refused"; readonly reason: Reason };
+  { readonly kind: "done"; readonly response: Uint8Array } | { readonly kind: "refused"; readonly reason: Reason };
 
 /** Authentication and authorisation, as far as apply needs them. The `refuse…` methods give the reason, if any. */
 export interface AuthPort extends Restorable {

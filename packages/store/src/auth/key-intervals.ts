@@ -58,7 +58,7 @@ export class KeyIntervals {
    * once for each interval that has some, and not for each key.
    */
   holdsAll(firstKey: (from: string) => string | undefined): boolean {
-    for (let key = firstKey(""); key !== undefined; ) {
+    for (let key = firstKey(""); key !== undefined;) {
       if (!this.holds(key)) return false;
       const end = this.#his[this.#lastUpTo(key)];
       key = end === undefined ? undefined : firstKey(end);

@@ -11,8 +11,7 @@ import { parseUrls } from "./urls.js";
 export type InitialCluster = ReadonlyMap<string, readonly string[]>;
 
 export type InitialClusterResult =
-  | { readonly kind: "valid"; readonly cluster: InitialCluster }
-  | { readonly kind: "invalid"; readonly message: string };
+  { readonly kind: "valid"; readonly cluster: InitialCluster } | { readonly kind: "invalid"; readonly message: string };
 
 export type InitialMembersResult =
   | { readonly kind: "valid"; readonly clusterId: bigint; readonly members: readonly Member[] }

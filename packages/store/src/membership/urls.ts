@@ -13,12 +13,10 @@ export interface MemberUrl {
 }
 
 export type UrlResult =
-  | { readonly kind: "valid"; readonly url: MemberUrl }
-  | { readonly kind: "invalid"; readonly message: string };
+  { readonly kind: "valid"; readonly url: MemberUrl } | { readonly kind: "invalid"; readonly message: string };
 
 export type UrlsResult =
-  | { readonly kind: "valid"; readonly urls: readonly string[] }
-  | { readonly kind: "invalid"; readonly message: string };
+  { readonly kind: "valid"; readonly urls: readonly string[] } | { readonly kind: "invalid"; readonly message: string };
 
 /** Checks a list and sorts it. */
 export function parseUrls(texts: readonly string[]): UrlsResult {

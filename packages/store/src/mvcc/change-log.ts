@@ -78,7 +78,7 @@ export class ChangeLog {
 }
 
 export function visitChanges(bytes: Uint8Array, visit: ChangeVisitor): void {
-  for (const reader = new PieceReader(bytes); !reader.isAtEnd; ) {
+  for (const reader = new PieceReader(bytes); !reader.isAtEnd;) {
     const key = reader.key();
     const main = reader.number();
     const flagged = reader.number();

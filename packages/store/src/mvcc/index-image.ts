@@ -34,7 +34,7 @@ export function* indexPieces(index: KeyIndex, revision: number, pieceBytes: numb
   // A later chunk keeps its first key through inserts and splits, so the next piece finds its place by that key.
   const firstKeyOf = (chunkAt: number): string | undefined =>
     chunkAt < keys.chunkCount ? keys.chunk(chunkAt).key(0) : undefined;
-  for (let from = firstKeyOf(0); from !== undefined; ) {
+  for (let from = firstKeyOf(0); from !== undefined;) {
     let chunkAt = keys.chunkIndexOf(from);
     writer.number(keysPiece);
     for (let visited = 0; chunkAt < keys.chunkCount && Math.max(writer.length, visited) < pieceBytes; chunkAt++) {
@@ -46,7 +46,7 @@ export function* indexPieces(index: KeyIndex, revision: number, pieceBytes: numb
     yield writer.take();
   }
   const isDue = (id: number): boolean => id < history.endId && history.read(id, entry).endMain <= revision;
-  for (let id = firstId; isDue(id); ) {
+  for (let id = firstId; isDue(id);) {
     writer.number(historyPiece);
     do {
       writer.number(numbers.bySlot[entry.slot] as number);

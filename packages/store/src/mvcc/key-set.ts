@@ -184,7 +184,7 @@ export class KeySet implements KeySource {
     const keysMax = Math.ceil((this.#chunkKeysMax * 3) / 4);
     for (let lo = 0, hi = 0; lo < slots.length; lo = hi) {
       const end = Math.min(slots.length, lo + keysMax);
-      for (let bytes = 0; hi < end && bytes < chunkBytesMax; ) bytes += keys.length(slots[hi++] as number);
+      for (let bytes = 0; hi < end && bytes < chunkBytesMax;) bytes += keys.length(slots[hi++] as number);
       const chunk = this.#addChunk(this.#chunkCount);
       chunk.loadSorted(keys, slots.subarray(lo, hi));
       this.#setBound(this.#chunkCount - 1);

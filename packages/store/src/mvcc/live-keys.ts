@@ -72,7 +72,7 @@ export const fetchedAhead = 512;
 export function* visitRecords(scan: KeyScan, count: number, onLive: KeyVisitor): Task<void> {
   const { index, records, interval, budget } = scan;
   let left = count;
-  for (let lo: string | undefined = interval.lo; lo !== undefined && left > 0; ) {
+  for (let lo: string | undefined = interval.lo; lo !== undefined && left > 0;) {
     const fetches = records.fetchesOf(budget);
     let next: string | undefined;
     if (fetches === undefined) {

@@ -74,7 +74,7 @@ export class Selection {
     // With a target and no order, etcd fetches only limit + 1 keys in key order before it sorts.
     const takesFirst = this.#compare === undefined || (request.sortOrder === sortOrder.none && !hasFilters(request));
     const countMax = takesFirst ? this.#wanted : this.#wanted + Math.max(this.#wanted, surplusMin);
-    for (let scan = this.#scan; ; ) {
+    for (let scan = this.#scan; ;) {
       yield* this.#gather(scan, countMax);
       const last = this.#selected[countMax - 1];
       if (this.#compare !== undefined) {

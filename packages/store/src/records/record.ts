@@ -147,7 +147,7 @@ export function recordKey(bytes: Uint8Array): Uint8Array {
 
 /** The value of a stored KeyValue without decoding the rest; a view of `bytes`. */
 export function recordValue(bytes: Uint8Array): Uint8Array {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const tag = bytes[at++] as number;
     const start = varintEnd(bytes, at);
     at = tag === 0x0a || tag === 0x2a ? start + readVarint(bytes, at) : start;

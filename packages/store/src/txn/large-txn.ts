@@ -92,7 +92,7 @@ function* decodeInto(
   notes: { isCanonical: boolean },
   depth: number,
 ): Task<void> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     if (budget.spent) yield;
     const tag = bytes[at];
     const field = fieldAt(bytes, at);
@@ -126,7 +126,7 @@ function* decodeInto(
  */
 function endOfRun(bytes: Uint8Array, start: number): number {
   let end = fieldAt(bytes, start)?.end ?? bytes.length;
-  for (let next = fieldAt(bytes, end); next !== undefined && next.end - start <= smallTxnBytesMax; ) {
+  for (let next = fieldAt(bytes, end); next !== undefined && next.end - start <= smallTxnBytesMax;) {
     end = next.end;
     next = fieldAt(bytes, end);
   }

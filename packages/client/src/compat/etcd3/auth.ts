@@ -6,8 +6,7 @@ import { Range } from "./range.js";
 
 /** A right on a range of keys, or on one key. */
 export type IPermissionRequest =
-  | { permission: keyof typeof Permission; range: Range }
-  | { permission: keyof typeof Permission; key: Buffer | string };
+  { permission: keyof typeof Permission; range: Range } | { permission: keyof typeof Permission; key: Buffer | string };
 
 export interface IPermissionResult {
   permission: keyof typeof Permission;

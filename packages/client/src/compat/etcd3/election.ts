@@ -109,7 +109,7 @@ export class ElectionObserver extends EventEmitter {
   }
 
   async #follow(): Promise<void> {
-    for (let failures = 0; !this.#isCancelled; ) {
+    for (let failures = 0; !this.#isCancelled;) {
       const read = oldest(this.#namespace);
       const state = await (this.#isKnown ? read.catch((error: unknown) => unlessOutage(error, failures++)) : read);
       if (this.#isCancelled) return;
@@ -212,7 +212,7 @@ export class Campaign extends EventEmitter {
   async #run(): Promise<void> {
     const created = await this.#registered;
     const key = await this.#lease.grant();
-    for (let failures = 0; !this.#isOver; ) {
+    for (let failures = 0; !this.#isOver;) {
       const position = await this.#position(key, created).catch((error: unknown) => unlessOutage(error, failures++));
       if (this.#isOver) return;
       if (position === undefined) continue;

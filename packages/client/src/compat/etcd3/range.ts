@@ -4,11 +4,7 @@ import { emptyKey, endOfPrefix, toBuffer, zeroKey } from "./keys.js";
 
 /** What `Range.from` makes a range of. A key by itself is a range of one key. */
 export type Rangable =
-  | Range
-  | string
-  | Buffer
-  | { start: string | Buffer; end: string | Buffer }
-  | { prefix: string | Buffer };
+  Range | string | Buffer | { start: string | Buffer; end: string | Buffer } | { prefix: string | Buffer };
 
 /** The keys from `start` to `end`, without `end`. An empty `end` means `start` alone, a zero byte all keys from there on. */
 export class Range {

@@ -53,7 +53,7 @@ export class Backlog {
   async next(count: number, claimant: Claimant, call: LoopCall): Promise<readonly Candidate[]> {
     const { clock } = this.#client;
     if (clock.now() - this.#frontReadAt >= frontMs) this.rewind();
-    for (let isFresh = false; this.#candidates.length === 0; ) {
+    for (let isFresh = false; this.#candidates.length === 0;) {
       if (this.#from === undefined && isFresh) break;
       isFresh ||= this.#from === undefined;
       await this.#readPage(claimant, call);

@@ -203,7 +203,7 @@ class QueueWorker<T> implements Worker {
     const { signal } = this.#taking;
     // The caller gets the worker first, and may close it at once.
     await Promise.resolve();
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       try {
         if (this.#running.size >= concurrency) await this.#jobEnded();
         else if (this.#lease?.isHeld() === true) await this.#takeOne(this.#lease);

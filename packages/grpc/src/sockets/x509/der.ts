@@ -14,7 +14,7 @@ const lengthBytesMax = 4;
 export function derElements(bytes: Uint8Array): DerElement[] {
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const elements: DerElement[] = [];
-  for (let at = 0; at < view.length; ) {
+  for (let at = 0; at < view.length;) {
     const first = view.readUInt8(at + 1);
     const lengthBytes = first < 0x80 ? 0 : first - 0x80;
     if (first === 0x80 || lengthBytes > lengthBytesMax) throw new RangeError("a DER length is indefinite or too long");

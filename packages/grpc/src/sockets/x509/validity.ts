@@ -52,7 +52,7 @@ function dependenciesOf({ cert = "", ca = "" }: TlsContents): Dependencies {
   // The other side uses its own copy of a root.
   let unused = others.filter(({ subject, issuer }) => subject !== issuer);
   const chain: (readonly Certificate[])[] = [];
-  for (let level = leaf === undefined ? [] : [leaf]; level.length > 0; ) {
+  for (let level = leaf === undefined ? [] : [leaf]; level.length > 0;) {
     const children = level;
     chain.push(children);
     const isIssuer = (each: Certificate): boolean => children.some((child) => vouchesFor(each, child));

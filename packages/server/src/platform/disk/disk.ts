@@ -208,7 +208,7 @@ class NodeDiskFile implements DiskFile {
 
   async read(offset: number, length: number): Promise<Uint8Array> {
     const pieces: Uint8Array[] = [];
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const piece = await attempt("read", this.#path, () => readAt(this.#fd, offset + done, length - done));
       if (piece.length === 0) break;
       pieces.push(piece);
@@ -244,7 +244,7 @@ class NodeDiskFile implements DiskFile {
     const bytes = parts.length === 1 ? (parts[0] as Uint8Array) : concatBytes(parts);
     const size = bytes.length;
     try {
-      for (let done = 0; done < size; ) done += fs.writeSync(fd, bytes, done, size - done, offset + done);
+      for (let done = 0; done < size;) done += fs.writeSync(fd, bytes, done, size - done, offset + done);
     } catch (error) {
       throw new DiskError("write", this.#path, codeOf(error), error);
     }
@@ -291,7 +291,7 @@ class NodeDiskFile implements DiskFile {
   }
 
   async zero(offset: number, length: number): Promise<void> {
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       done += await attempt("write", this.#path, () => writeZeros(this.#fd, offset + done, length - done));
     }
   }

@@ -101,7 +101,7 @@ export function append(write: Write): Promise<SyncTimes> {
 
 async function writeOnPool({ fd, offset, parts, needsSync }: Write): Promise<SyncTimes> {
   const beganMs = performance.now();
-  for (let rest = parts, at = offset; rest.length > 0; ) {
+  for (let rest = parts, at = offset; rest.length > 0;) {
     const { bytesWritten } = await writev(fd, rest, at);
     at += bytesWritten;
     rest = skipBytes(rest, bytesWritten);

@@ -67,7 +67,7 @@ function runFileThread(): void {
     },
   };
   parentPort?.postMessage("ready");
-  for (let seen = 0; ; ) {
+  for (let seen = 0; ;) {
     // A wake-up proves nothing: it may be the late one of the job before.
     while (Atomics.load(control, at.given) === seen) Atomics.wait(control, at.given, seen);
     seen = Atomics.load(control, at.given);
@@ -81,7 +81,7 @@ function runFileThread(): void {
         const length = Atomics.load(control, at.length);
         const offset = Atomics.load(control, at.offsetHigh) * 2 ** 31 + Atomics.load(control, at.offsetLow);
         const beganMs = performance.now();
-        for (let done = 0; done < length; ) done += fs.writeSync(fd, data, done, length - done, offset + done);
+        for (let done = 0; done < length;) done += fs.writeSync(fd, data, done, length - done, offset + done);
         const writtenMs = performance.now();
         if (control[at.sync] === 1) fs.fdatasyncSync(fd);
         control[at.writeMicros] = (writtenMs - beganMs) * 1000;

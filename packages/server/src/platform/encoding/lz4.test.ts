@@ -10,7 +10,7 @@ const cases = Number(process.env.LZ4_CASES ?? 1500);
 /** Noise and repetitions, with lengths and distances on both sides of the decoders' thresholds. */
 function sample(draw) {
   const bytes = Buffer.alloc(draw(draw(100) === 0 ? 100_000 : [20, 300, 3000][draw(3)]) * (1 + draw(2)));
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const distance = draw(3) === 0 ? 0 : draw(Math.min(at, [4, 40, 70_000][draw(3)]) + 1);
     for (let left = 1 + draw([20, 100, 600][draw(3)]); left > 0 && at < bytes.length; left--, at++) {
       bytes[at] = distance === 0 ? draw(256) : bytes[at - distance];

@@ -79,7 +79,7 @@ export function commitBatch(
 
 function carryOut(block: Uint8Array, tables: readonly WrittenTable[]): void {
   const header = new DataView(block.buffer, block.byteOffset, block.byteLength);
-  for (let at = 0; at < block.length; ) {
+  for (let at = 0; at < block.length;) {
     const operation = header.getUint8(at);
     const keyEnd = at + 7 + header.getUint16(at + 1, true);
     const valueEnd = keyEnd + header.getUint32(at + 3, true);

@@ -187,7 +187,7 @@ test("the loop commits until that would hold it up for long, then a thread does"
       const backend = await open();
       let main = 1;
       for (const records of kilobytes) {
-        for (const end = main + records; main < end; ) backend.putRecord(++main, 0, false, new Uint8Array(1000));
+        for (const end = main + records; main < end;) backend.putRecord(++main, 0, false, new Uint8Array(1000));
         now += 1000;
         backend.sealEntry(main, 1);
         await backend.whenDurable(main);

@@ -494,7 +494,7 @@ function blockCost(batch: Batch): number {
   let cost = 0;
   for (const block of batch) {
     cost += block.length;
-    for (let at = 0; at < block.length && cost <= loopBytesMax; ) {
+    for (let at = 0; at < block.length && cost <= loopBytesMax;) {
       const operation = block[at] as number;
       if (operation === (keyTable | deletionFlag)) cost += 4 * rewriteBytes;
       else if (operation !== keyTable) cost += rewriteBytes;

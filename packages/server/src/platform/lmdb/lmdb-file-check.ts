@@ -356,7 +356,7 @@ function follows({ kind }: Walk, page: Buffer, previous: number, at: number): bo
 }
 
 function read(fd: number, offset: number, into: Buffer): Buffer {
-  for (let done = 0; done < into.length; ) {
+  for (let done = 0; done < into.length;) {
     const count = readSync(fd, into, done, into.length - done, offset + done);
     if (count === 0) throw new Damage(`it is truncated: it ends at byte ${offset + done}`);
     done += count;

@@ -136,7 +136,7 @@ export class LmdbPreloader {
 
   #read(offset: number, length: number, into: Buffer): Buffer {
     // A read ends early before a bad sector, and only the next one fails.
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       done += fs.readSync(this.#fd, into, done, length - done, offset + done) || length;
     }
     return into;

@@ -182,7 +182,7 @@ export class LmdbReader implements RawFile {
   /** Zeros beyond the end of the file. */
   #read(offset: number, size: number): Buffer {
     const bytes = Buffer.alloc(size);
-    for (let done = 0; done < size && offset + done < this.sizeBytes; ) {
+    for (let done = 0; done < size && offset + done < this.sizeBytes;) {
       try {
         done += readSync(this.#fd, bytes, done, size - done, offset + done) || size;
       } catch (error) {
@@ -198,7 +198,7 @@ export class LmdbReader implements RawFile {
 /** The position of the last node whose key is not above `key`, or 0. The first key of a branch is not used. */
 function lastAtOrBefore({ bytes, nodes }: Page, key: Uint8Array): number {
   let lo = 0;
-  for (let hi = nodes.length - 1; lo < hi; ) {
+  for (let hi = nodes.length - 1; lo < hi;) {
     const middle = (lo + hi + 1) >>> 1;
     if (compareBytes(keyOf(bytes, nodes[middle] as number), key) <= 0) lo = middle;
     else hi = middle - 1;

@@ -68,7 +68,7 @@ export function flushLogs(): void {
 /** Blocks this thread. The time comes from `uptime`, which the fake timers of an embedding program's tests leave alone. */
 export function waitUntil(condition: () => boolean, waitMsMax: number): boolean {
   let polledAt = process.uptime();
-  for (let waitedMs = 0; !condition(); ) {
+  for (let waitedMs = 0; !condition();) {
     if (waitedMs >= waitMsMax) return false;
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
     const now = process.uptime();

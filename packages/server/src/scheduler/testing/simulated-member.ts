@@ -83,7 +83,7 @@ export class SimulatedMember {
   }
 
   run(ms: number): void {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs++;
       for (const callback of this.#timers.get(this.nowMs) ?? []) callback();
       this.#timers.delete(this.nowMs);

@@ -144,7 +144,7 @@ export function forEachOperation(blocks: Batch, visit: OperationVisitor): void {
 export function viewOperations(blocks: Batch, visit: OperationVisitor): void {
   for (const block of blocks) {
     const view = new DataView(block.buffer, block.byteOffset, block.length);
-    for (let at = 0; at < block.length; ) {
+    for (let at = 0; at < block.length;) {
       const first = view.getUint8(at);
       const keyAt = at + operationHeaderBytes;
       const valueAt = keyAt + view.getUint16(at + 1, true);

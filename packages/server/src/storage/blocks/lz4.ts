@@ -41,7 +41,7 @@ function compress(source: Uint8Array): Uint8Array {
   const lastSeen = new Int32Array(1 << hashBits);
   let out = sizeBytes;
   let literalsAt = 0;
-  for (let at = 1; at <= source.length - lastMatchBytes; ) {
+  for (let at = 1; at <= source.length - lastMatchBytes;) {
     const word = wordAt(source, at);
     const slot = Math.imul(word, 0x9e37_79b1) >>> (32 - hashBits);
     const offset = at - (lastSeen[slot] as number);

@@ -91,7 +91,7 @@ export function decodeRoot(bytes: Uint8Array): Root {
   }
   if (bytes[0] !== format) throw new Error(`the database has data format ${bytes[0]}, this build knows ${format}`);
   const trees: (Tree | undefined)[] = [];
-  for (let at = headerBytes; at < end; ) {
+  for (let at = headerBytes; at < end;) {
     const height = bytes[at] as number;
     const next = at + 2 + (bytes[at + 1] as number);
     trees.push(height === 0 ? undefined : { height, top: decodeReference(bytes, at + 2, next) });

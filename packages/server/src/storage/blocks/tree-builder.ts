@@ -246,7 +246,7 @@ export class TreeBuilder {
   #push({ branch, start, end }: Children, height: number): void {
     const { branchEntries } = this.#limits;
     const level = this.#level(height);
-    for (let from = start; from < end; ) {
+    for (let from = start; from < end;) {
       if (level.count >= branchEntries) this.#endBranch(height);
       const to = Math.min(end, from + branchEntries - level.count);
       level.parts.push({ branch, start: from, end: to });

@@ -175,7 +175,7 @@ export class TreeReader {
     const ids: number[] = [];
     let from: Uint8Array | undefined = key;
     let leftBytes = bytes;
-    for (let left = rows; tree !== undefined && from !== undefined && left > 0 && leftBytes > 0; ) {
+    for (let left = rows; tree !== undefined && from !== undefined && left > 0 && leftBytes > 0;) {
       let reference = tree.top;
       let next: Uint8Array | undefined;
       for (let height = tree.height; height > 1; height--) {

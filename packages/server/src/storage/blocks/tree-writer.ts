@@ -154,7 +154,7 @@ class TreeUpdate {
     remove(reference, branch);
     const endOf = (position: number, from: number): number =>
       position + 1 < branch.count ? changes.lowerBound(branch.key(position + 1), from, hi) : hi;
-    for (let position = 0, start = lo; position < branch.count; ) {
+    for (let position = 0, start = lo; position < branch.count;) {
       const child = branch.reference(position);
       const end = endOf(position, start);
       // A small block is merged with a neighbor that is rewritten anyway.

@@ -134,7 +134,7 @@ async function readTable(
   const last = new Uint8Array(database.keySizeMax);
   let lastSize = 0;
   let fault: string | undefined;
-  for (let isEnd = false; !isEnd && fault === undefined; ) {
+  for (let isEnd = false; !isEnd && fault === undefined;) {
     const from = lastSize === 0 ? emptyBytes : last.slice(0, lastSize);
     let units = 0;
     isEnd = true;

@@ -56,7 +56,7 @@ export class PinnedRows {
     const longRows = this.#longRows.get(table) ?? [];
     const check = this.#pinned.startCheck?.(table);
     let nextLong = 0;
-    for (let last: Uint8Array | undefined = emptyBytes; last !== undefined; ) {
+    for (let last: Uint8Array | undefined = emptyBytes; last !== undefined;) {
       const from: Uint8Array = last;
       let rows = 0;
       let bytes = 0;
@@ -64,7 +64,7 @@ export class PinnedRows {
       this.#pinned.scan(table, from, undefined, (key, value) => {
         if (rows === 0 && compareBytes(key, from) === 0) return true;
         check?.add(key, value);
-        for (let long = longRows[nextLong]; long !== undefined && compareBytes(long[0], key) < 0; ) {
+        for (let long = longRows[nextLong]; long !== undefined && compareBytes(long[0], key) < 0;) {
           visitor(...long);
           long = longRows[++nextLong];
         }
@@ -87,7 +87,7 @@ export class PinnedRows {
     assert(scanLeaves !== undefined, "only a database of data format 2 is sent as leaves");
     const table = tableOf("key");
     const check = this.#pinned.startCheck?.(table);
-    for (let next: Uint8Array | undefined = emptyBytes; next !== undefined; ) {
+    for (let next: Uint8Array | undefined = emptyBytes; next !== undefined;) {
       const from: Uint8Array = next;
       let rows = 0;
       let bytes = 0;
@@ -117,7 +117,7 @@ export class PinnedRows {
     const { scanSizes } = this.#pinned;
     if (scanSizes === undefined || bucket !== "key") return yield* this.visit(bucket, visitor);
     const table = tableOf(bucket);
-    for (let next: Uint8Array | undefined = emptyBytes; next !== undefined; ) {
+    for (let next: Uint8Array | undefined = emptyBytes; next !== undefined;) {
       const from: Uint8Array = next;
       let rows = 0;
       let bytes = 0;

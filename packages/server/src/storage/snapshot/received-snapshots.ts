@@ -295,7 +295,7 @@ async function save(
       if (sizeBytes + used + chunk.length > bytesMax) {
         throw new SnapshotRefusedError(`a snapshot exceeds ${bytesMax} bytes`);
       }
-      for (let at = 0; at < chunk.length; ) {
+      for (let at = 0; at < chunk.length;) {
         const part = chunk.subarray(at, at + writeBytes - used);
         buffer.set(part, used);
         used += part.length;

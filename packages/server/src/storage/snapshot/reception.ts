@@ -44,7 +44,7 @@ export class Reception {
   /** The pieces of the body, until it is given up; the rest is not read then. */
   async *pieces(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     const pieces = body[Symbol.asyncIterator]();
-    for (let uncheckedBytes = uncheckedBytesMax; ; ) {
+    for (let uncheckedBytes = uncheckedBytesMax; ;) {
       if (this.#reason !== undefined || uncheckedBytes >= uncheckedBytesMax) {
         this.check();
         uncheckedBytes = 0;

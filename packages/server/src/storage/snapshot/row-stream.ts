@@ -197,7 +197,7 @@ export async function readRowStream(
     return (await body.fill(block)) ? block : refuse("it ends early");
   };
   const hasLeaves = compareBytes(await take(magic.length), leafMagic) === 0;
-  for (let crc = 0, total = 0; ; ) {
+  for (let crc = 0, total = 0; ;) {
     const header = viewOf(await take(blockHeaderBytes));
     const [size, storedSize] = [header.getUint32(0), header.getUint32(4)];
     total += size;
@@ -212,7 +212,7 @@ export async function readRowStream(
     if (raw.length !== size || crc !== header.getUint32(8)) refuse("a block has a wrong checksum");
     if (size === 0) break;
     const view = viewOf(raw);
-    for (let at = 0; at < size; ) {
+    for (let at = 0; at < size;) {
       const keyAt = at + rowHeaderBytes;
       const bucket = (keyAt <= size ? bucketNames[view.getUint8(at)] : undefined) ?? refuse("a row is malformed");
       const valueAt = keyAt + view.getUint32(at + 1);

@@ -20,7 +20,7 @@ function log(
   const refused = (): (string | undefined)[] => {
     const bytes = Buffer.concat(framer.take());
     const reasons: (string | undefined)[] = [];
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const record = parseRecord(bytes, at + frameAlignment, bytes.length);
       if (record === undefined) throw new Error("not a record");
       reasons.push(replay.accept(record));

@@ -38,9 +38,7 @@ export interface TailQuestion {
 }
 
 export type TailVerdict =
-  | { readonly kind: "end" }
-  | { readonly kind: "torn" }
-  | { readonly kind: "corrupt"; readonly reason: string };
+  { readonly kind: "end" } | { readonly kind: "torn" } | { readonly kind: "corrupt"; readonly reason: string };
 
 export function judgeTail(question: TailQuestion, digest: Digest): TailVerdict {
   const { bytes, offset, crc, marked } = question;
@@ -67,7 +65,7 @@ function endOfTornRecord(bytes: Uint8Array, offset: number): number | undefined 
   if (size === undefined) return undefined;
   const end = alignFrame(frameAlignment + size);
   if (end > bytes.length) return frameAlignment;
-  for (let lo = frameAlignment; lo < end; ) {
+  for (let lo = frameAlignment; lo < end;) {
     const hi = Math.min(sectorEnd(offset, lo), end);
     if (isZero(bytes, lo, hi)) return end;
     lo = hi;
