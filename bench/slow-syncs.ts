@@ -10,6 +10,14 @@ export const slowSyncs: string = join(repository, "build", "slow-syncs");
 /** Needs gcc. Other runs may be using the wrapper meanwhile. */
 export function compileSlowSyncs(): void {
   const compiled = `${slowSyncs}-${Math.random()}`;
-  execFileSync("gcc", ["-O2", "-Wall", "-pthread", "-o", compiled, join(repository, "bench/faults/slow-syncs.c")]);
+  execFileSync("gcc", [
+    "-std=gnu2x",
+    "-O2",
+    "-Wall",
+    "-pthread",
+    "-o",
+    compiled,
+    join(repository, "bench/faults/slow-syncs.c"),
+  ]);
   renameSync(compiled, slowSyncs);
 }

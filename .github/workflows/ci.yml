@@ -23,8 +23,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          # The oldest version that is supported.
-          node-version: "20.19"
+          node-version: 26
           cache: npm
       - uses: actions/setup-go@v6
         with:
@@ -41,7 +40,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: npm ci
       - run: npm pack --workspace=@etcd-ts/client
@@ -58,7 +57,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [macos-latest, windows-latest]
-        node: ["20.19", "24"]
+        node: ["20.19", "26"]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     defaults:

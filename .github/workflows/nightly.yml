@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 240
     # The checks use Debian's packages, and need root for namespaces and mounts.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5

@@ -24,7 +24,17 @@ export function mountSlowDisk(parent: string, readDelayMs: number): string {
   for (const file of [image, slowImage]) writeFileSync(file, "");
   truncateSync(image, Math.floor((0.9 * bavail * bsize) / 2 ** 20) * 2 ** 20);
   run("mkfs.ext4", "-q", "-b", "4096", "-m", "0", "-T", "largefile", "-E", "lazy_journal_init=1", image);
-  run("gcc", "-O2", "-Wall", "-Wextra", "-pthread", "-o", program, join(repository, "bench/large/slow-reads.c"));
+  run(
+    "gcc",
+    "-std=gnu2x",
+    "-O2",
+    "-Wall",
+    "-Wextra",
+    "-pthread",
+    "-o",
+    program,
+    join(repository, "bench/large/slow-reads.c"),
+  );
   run(program, image, slowImage, String(Math.round(readDelayMs * 1000)));
   mounts.push(slowImage);
   // With direct I/O the device has many requests in flight, and no cache of its own.

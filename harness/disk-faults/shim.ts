@@ -113,7 +113,19 @@ function shimLibrary(name: "power-loss" | "disk-faults" | "clock-step"): string 
   const library = join(tmpdir(), `etcd-ts-shim-${hash}.so`);
   if (!existsSync(library)) {
     const building = `${library}.${process.pid}`;
-    execFileSync("gcc", ["-O2", "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", "-o", building, source, "-ldl"]);
+    execFileSync("gcc", [
+      "-std=gnu2x",
+      "-O2",
+      "-Wall",
+      "-Wextra",
+      "-Werror",
+      "-shared",
+      "-fPIC",
+      "-o",
+      building,
+      source,
+      "-ldl",
+    ]);
     renameSync(building, library);
   }
   built.set(name, library);

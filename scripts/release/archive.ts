@@ -1,4 +1,4 @@
-/** The archive that an operator unpacks: the bundled programs, the native parts that they load, Node 24 and every licence. */
+/** The archive that an operator unpacks: the bundled programs, the native parts that they load, Node 26 and every licence. */
 
 import { execFileSync } from "node:child_process";
 import { chmodSync, cpSync, mkdirSync, readdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
@@ -11,10 +11,10 @@ import { versionOf } from "./version.js";
 
 const programs = ["etcd", "etcdctl", "etcdutl"];
 
-/** Packages that the bundles load at run time (see native-parts.ts), and what of them is taken. 137 is Node 24's ABI. */
+/** Packages that the bundles load at run time (see native-parts.ts), and what of them is taken. 147 is Node 26's ABI. */
 const nativePackages = (system: string): Readonly<Record<string, RegExp>> => ({
   bcryptjs: /\/umd\/(index\.js|package\.json)$/,
-  [`@lmdb/lmdb-${system}`]: /node\.(abi137|napi)\.glibc\.node$/,
+  [`@lmdb/lmdb-${system}`]: /node\.(abi147|napi)\.glibc\.node$/,
   "fs-native-extensions": new RegExp(`/prebuilds/${system}/.*\\.node$`),
   "lz4-napi": /\/index\.js$/,
   [`@antoniomuso/lz4-napi-${system}-gnu`]: /\.node$/,

@@ -34,7 +34,7 @@ export function officialNode(directory: string, architecture: keyof typeof elfMa
   if (missing !== undefined)
     throw new Error(`${directory} is not an unpacked archive of Node.js: it has no ${missing}`);
   const major = /^#define NODE_MAJOR_VERSION (\d+)/m.exec(readFileSync(join(directory, versionHeader), "utf8"))?.[1];
-  if (major !== "24") throw new Error(`${directory} has Node.js ${major ?? "of an unknown version"}, not 24`);
+  if (major !== "26") throw new Error(`${directory} has Node.js ${major ?? "of an unknown version"}, not 26`);
   const program = readFileSync(join(directory, "bin/node"));
   if (program.toString("latin1", 0, 4) !== "\x7fELF" || program[elfMachineOffset] !== elfMachines[architecture])
     throw new Error(`${join(directory, "bin/node")} is not a program for Linux on ${architecture}`);
@@ -62,18 +62,18 @@ export function condaNode(architecture: keyof typeof condaPlatforms): NodeRuntim
 }
 
 function install(platform: string): string {
-  const prefix = join(repository, "build/downloads", `node-24-${platform}`);
+  const prefix = join(repository, "build/downloads", `node-26-${platform}`);
   if (existsSync(prefix)) return prefix;
   const unfinished = `${prefix}.new`;
   rmSync(unfinished, { recursive: true, force: true });
-  const source = ["--override-channels", "--channel=conda-forge", `--platform=${platform}`, "nodejs=24"];
+  const source = ["--override-channels", "--channel=conda-forge", `--platform=${platform}`, "nodejs=26"];
   // The binaries name their installation directory, which must not be that of the machine that builds.
   const place = [`--prefix=${unfinished}`, "--relocate-prefix=/opt/etcd-ts"];
   try {
     execFileSync("micromamba", ["create", "--quiet", "--yes", ...place, ...source], { stdio: ["ignore", 2, 2] });
   } catch (cause) {
-    const advice = "unpack a Node.js 24 archive from nodejs.org and name its directory with --node";
-    throw new Error(`micromamba is missing or could not fetch Node.js 24 for ${platform}: ${advice}`, { cause });
+    const advice = "unpack a Node.js 26 archive from nodejs.org and name its directory with --node";
+    throw new Error(`micromamba is missing or could not fetch Node.js 26 for ${platform}: ${advice}`, { cause });
   }
   renameSync(unfinished, prefix);
   return prefix;

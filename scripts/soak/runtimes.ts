@@ -1,6 +1,6 @@
 /**
  * The packed client and the packed server, each alone in a project, on every runtime they are for: as ES modules and by
- * `require`, as they are and bundled by esbuild. Node 20, 22, 24 and Bun come from conda-forge by `micromamba`.
+ * `require`, as they are and bundled by esbuild. Node 20, 22, 24, 26 and Bun come from conda-forge by `micromamba`.
  *
  *   node build/scripts/soak.js runtimes [--with /path/to/node …]
  */
@@ -13,7 +13,7 @@ import { Member } from "../../harness/member.js";
 import { install, pack, run as runProgram } from "../../harness/packaging/packed.js";
 import { repository } from "../../harness/repository.js";
 
-const runtimes = { "nodejs=20": "node", "nodejs=22": "node", "nodejs=24": "node", bun: "bun" };
+const runtimes = { "nodejs=20": "node", "nodejs=22": "node", "nodejs=24": "node", "nodejs=26": "node", bun: "bun" };
 
 /** Calls, a watch, a fenced lock, a large value and the API of npm `etcd3`. */
 const calling = `

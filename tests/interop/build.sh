@@ -129,7 +129,7 @@ build_fuse() {
     apt-get update >/dev/null
     apt-get install --yes --no-install-recommends libfuse3-dev >/dev/null
   fi
-  gcc -O2 -Wall -Werror -I/usr/include/fuse3 -o "$bin/bad-sector" ../../harness/disk-faults/shim/bad-sector.c -lfuse3
+  gcc -std=gnu2x -O2 -Wall -Werror -I/usr/include/fuse3 -o "$bin/bad-sector" ../../harness/disk-faults/shim/bad-sector.c -lfuse3
 }
 
 # The rules are compiled as the mixin's own Makefile does.

@@ -23,13 +23,13 @@ function unpacked(program, major) {
   return directory;
 }
 
-test("Node.js 24 for the archive's architecture is taken", () => {
-  const directory = unpacked(x64Header, 24);
+test("Node.js 26 for the archive's architecture is taken", () => {
+  const directory = unpacked(x64Header, 26);
   expect(officialNode(directory, "x64").files).toEqual([join(directory, "bin/node")]);
 });
 
 test("another version, another architecture and an empty program are refused", () => {
-  expect(() => officialNode(unpacked(x64Header, 22), "x64")).toThrow("has Node.js 22, not 24");
-  expect(() => officialNode(unpacked(x64Header, 24), "arm64")).toThrow("not a program for Linux on arm64");
-  expect(() => officialNode(unpacked("", 24), "x64")).toThrow("not a program for Linux on x64");
+  expect(() => officialNode(unpacked(x64Header, 24), "x64")).toThrow("has Node.js 24, not 26");
+  expect(() => officialNode(unpacked(x64Header, 26), "arm64")).toThrow("not a program for Linux on arm64");
+  expect(() => officialNode(unpacked("", 26), "x64")).toThrow("not a program for Linux on x64");
 });

@@ -1,6 +1,6 @@
 module etcd-ts.dev/otlp
 
-go 1.26.0
+go 1.27.0
 
 require (
 	go.opentelemetry.io/collector/component/componenttest v0.165.0
