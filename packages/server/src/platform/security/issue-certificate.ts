@@ -211,9 +211,10 @@ function extensions({ keyUsages, roles, isAuthority, hosts }: Omit<CertificateRe
     found.push(extension(extnID, value, critical));
   };
   const flags = keyUsages.reduce((sum, usage) => sum | keyUsageFlags[usage], 0);
-  // The library misreads an IPv6 address that ends in dotted form.
+  // The library misreads an IPv6 address that ends in dotted form, and a certificate has no place for a zone.
+  const addressOf = (host: string): string => canonicalAddress(host).replace(/%.*/, "");
   const names = hosts.map(
-    (host) => new x509.GeneralName(isIP(host) === 0 ? { dNSName: host } : { iPAddress: canonicalAddress(host) }),
+    (host) => new x509.GeneralName(isIP(host) === 0 ? { dNSName: host } : { iPAddress: addressOf(host) }),
   );
   if (flags !== 0) add(x509.id_ce_keyUsage, new x509.KeyUsage(flags), true);
   if (roles.length > 0) add(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage(roles.map((role) => roleIds[role])));
