@@ -42,15 +42,13 @@ const replaced: Readonly<Record<string, string>> = {
   // Used by fs-native-extensions.
   "require-addon": `
     ${load}
-    const { join } = require("node:path");
-    module.exports = () => needed("fs-native-extensions", () => {
-      const manifest = load.resolve("fs-native-extensions/package");
+    module.exports = () => {
       try {
-        return load(join(manifest, "../prebuilds", process.platform + "-" + process.arch, "fs-native-extensions.node"));
+        return load("fs-native-extensions/prebuilds/" + process.platform + "-" + process.arch + "/fs-native-extensions.node");
       } catch {
-        return require("node:module").createRequire(manifest)("require-addon")(".", manifest);
+        return needed("fs-native-extensions", () => load("fs-native-extensions/binding"));
       }
-    });`,
+    };`,
   // Loaded by who starts under systemd, or shares a port.
   "node-unix-socket": `
     ${load}

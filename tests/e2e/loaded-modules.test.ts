@@ -79,8 +79,7 @@ function modulesIn(record: string, bundle: string): string[] {
     if (from.includes("node_modules") || name.endsWith("rolldown-runtime.cjs") || name === `./${basename(main)}`)
       return [];
     if (isBuiltin(name)) return name.replace("node:", "");
-    if (name.startsWith(".")) return [basename(name), ...librariesIn(join(from, "..", name))];
-    return name.replace(/.*\/node_modules\//, "").split("/")[0] ?? "";
+    return name.startsWith(".") ? [basename(name), ...librariesIn(join(from, "..", name))] : (name.split("/")[0] ?? "");
   });
   return [...new Set([...found, ...librariesIn(main)])].sort();
 }
