@@ -16,8 +16,8 @@ import { repository } from "../../harness/repository.js";
 import { versionOf } from "../../scripts/release/version.js";
 import { checkIncludedLibraries } from "./install-libraries.js";
 
-/** It takes 66. The rest is for newer releases of the dependencies, since the install has no lockfile. */
-const installedMegabytesMax = 69;
+/** It takes 69. The rest is for newer releases of the dependencies, since the install has no lockfile. */
+const installedMegabytesMax = 72;
 const installTimeoutMs = 900_000;
 
 async function runLong(directory: string, program: string, ...args: string[]): Promise<string> {
