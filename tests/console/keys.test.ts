@@ -214,7 +214,7 @@ test("who changed this? two revisions side by side, one restored, the tree as it
   await page.getByText("This key does not exist.").waitFor();
   await button(page, "History").click();
   await button(page, /Deleted/).waitFor();
-  expect(await button(page, /Created|Changed|Deleted/).count()).toBe(5);
+  await expect.poll(() => button(page, /Created|Changed|Deleted/).count()).toBe(5);
 
   await page.getByTitle("View a past revision").click();
   await page.getByLabel("Revision", { exact: true }).fill("3");
