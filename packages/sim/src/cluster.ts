@@ -60,6 +60,8 @@ export class Node {
   removed = false;
   restarts = 0;
   isRestored = false;
+  /** It has closed for a recovery, and its next start stands for opening again in the same process. A crash ends that. */
+  isReopening = false;
   /** It runs with `--replica`, and never with `--join`. */
   isReplica = false;
   /** The id under which it last ran. With `--join` it may change. */
@@ -184,6 +186,7 @@ export class Cluster {
   /** Ends the process at once; what it wrote stays in the page cache, and goes too with the power. */
   crash(node: Node, options: { readonly losesPower: boolean; readonly downMs: number }): void {
     const { running } = node;
+    node.isReopening = false;
     if (running === undefined) return;
     node.running = undefined;
     running.incarnation.kill();
@@ -281,7 +284,8 @@ export class Cluster {
     if (rejoins) mountJoinFiles(env.disk, () => node.clusterSize);
     const opened = await enterCluster(env, config, {
       listenUrls: [node.peerUrl],
-      ...{ restore: async () => {}, hasFreshPlan: false, backedUpRevision: async () => 0, onWaiting: () => {} },
+      hasFreshPlan: node.isReopening,
+      ...{ restore: async () => {}, backedUpRevision: async () => 0, onWaiting: () => {} },
       metrics: this.#events.metrics(),
       limits: this.#limits(node),
       failed,

@@ -119,7 +119,9 @@ export class RecoveryScenario extends Scenario {
     const response = await this.ask(source, { action: "apply", ...request });
     if (response?.kind !== "accepted" || source.running !== running) return response;
     void running?.member?.stop().then(() => {
-      if (source.running === running) this.cluster.crash(source, { losesPower: false, downMs: 0 });
+      if (source.running !== running) return;
+      this.cluster.crash(source, { losesPower: false, downMs: 0 });
+      source.isReopening = true;
     });
     return response;
   }
