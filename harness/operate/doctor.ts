@@ -181,7 +181,7 @@ export async function replicaAhead({ isAuthEnabled }: { readonly isAuthEnabled: 
     const report = await subject.expect(["critical quorum", "warning members"], endpoints);
     return messageOf(report, "quorum").startsWith("1 of 3") ? report.commands.at(-1) : undefined;
   });
-  assert.match(await subject.succeed(plan), /r1 \(replica \w+\) is the source/);
+  assert.match(await subject.succeed(plan), /r1 \(replica \w+ at \S+\) is the source/);
   assert.match(await subject.succeed(`${plan} --apply`), /m1 is a voter again/);
   assert(await voter.ready(), voter.log);
   assert.equal(await subject.succeed(`${at(voter)} get key --print-value-only`), "5\n");

@@ -1,10 +1,10 @@
 /** Starts that fail, that wait, and that are ended. */
 
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { join } from "node:path";
-import { DgramSocket } from "node-unix-socket";
 import { ourTool } from "./our-tool.js";
 import { type Flags, type Kind, Program, within } from "./program.js";
 import type { Row } from "./row.js";
@@ -129,18 +129,25 @@ async function endEarly(kind: Kind): Promise<string> {
   return end;
 }
 
+/** Node has no such socket, and `node-unix-socket` can only send on Node 26. */
+const receiveDatagram = `
+import os, socket, sys
+with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as receiver:
+    receiver.bind(sys.argv[1])
+    os.write(1, b"bound")
+    os.write(1, receiver.recv(4096))
+`;
+
 async function readiness(kind: Kind): Promise<string> {
   const program = await Program.place(kind);
   const path = join(program.directory, "notify");
-  const socket = new DgramSocket();
-  const message = new Promise<string>((resolve) => {
-    socket.on("data", (bytes: Buffer) => resolve(bytes.toString()));
-  });
-  socket.bind(path);
+  const receiver = spawn("python3", ["-u", "-c", receiveDatagram, path], { stdio: ["ignore", "pipe", "inherit"] });
+  await Promise.all([once(receiver, "spawn"), once(receiver.stdout, "data")]);
+  const message = once(receiver.stdout, "data").then(String);
   program.start({}, { environment: { NOTIFY_SOCKET: path } });
   const seen = await within(10_000, message, "nothing");
   const isReady = program.log.includes("ready to serve client requests");
-  socket.close();
+  receiver.kill();
   await program.remove();
   return `${seen.trim()} ${isReady ? "once it serves" : "before it serves"}`;
 }
