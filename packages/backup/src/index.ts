@@ -16,7 +16,6 @@ export { BackupError, OtherHistoryError } from "./error.js";
 export { isolateDirectory } from "./files.js";
 export { findFoundingBackup, refuseEarlierStore } from "./founding.js";
 export { type HistoryReport, listBackups, type RestorableRange, verifyBackups } from "./inspect.js";
-export { candidatesText } from "./moment-at-time.js";
 export { directoryAt, MissingObjectError, type ObjectStore, storeDigestOf } from "./object-store.js";
 export { applyPrefixRestore, type KeyAction, type PrefixPlan, planPrefixRestore } from "./prefix-restore.js";
 export { receiveSnapshot } from "./receive-snapshot.js";

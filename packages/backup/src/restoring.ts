@@ -48,6 +48,8 @@ export interface FoundRestorePoint extends RestorePoint {
   readonly mark?: Mark | undefined;
   /** Sentences for the operator: what is approximate, and which file was done without. */
   readonly warnings: readonly string[];
+  /** Those of the warnings that say that the keys may not be the ones that were asked for. */
+  readonly keyWarnings?: readonly string[] | undefined;
 }
 
 export interface RestoreChoice {
@@ -92,7 +94,8 @@ export function findRestorePoint(
     const isCutShort = point.revision === whole.newest.last && isLater(whole.newest, history.newest);
     const approximate = isCutShort ? stateParts : point.approximate;
     const texts = approximate.map((part) => approximationTexts[part]);
-    return { ...point, mark, approximate, warnings: [...new Set([...skipped, ...point.warnings, ...texts])] };
+    const warnings = new Set([...skipped, ...point.warnings, ...(point.keyWarnings ?? []), ...texts]);
+    return { ...point, mark, approximate, warnings: [...warnings] };
   });
 }
 
@@ -171,15 +174,12 @@ async function search(
   }
   if (best !== undefined && moment?.candidates !== undefined) {
     const { candidates } = moment;
-    return { ...best, candidateRevisions: candidates, warnings: [...best.warnings, candidatesText(candidates)] };
+    return { ...best, candidateRevisions: candidates, keyWarnings: [candidatesText(candidates)] };
   }
   if (best !== undefined) {
     if (wanted !== undefined || moment !== undefined) return best;
     const missingEnd = await missingEndOf(repository, history, undefined);
-    return {
-      ...best,
-      warnings: [...best.warnings, ...laterThan(history, histories), ...(missingEnd ? [missingEnd.text] : [])],
-    };
+    return { ...best, keyWarnings: [...laterThan(history, histories), ...(missingEnd ? [missingEnd.text] : [])] };
   }
   const failure = await failureOf(directory, history, revision, causes);
   throw new BackupError(failure + adviceOnEarlier(history, histories, revision));

@@ -344,7 +344,7 @@ function approximationsOf({ approximate, candidateRevisions }: RestoredBackup): 
 }
 
 function summaryOf(backup: RestoredBackup): string {
-  const { revision, history, takenAt, stateTime, isAuthEnabled } = backup;
+  const { revision, history, takenAt, stateTime, isAuthEnabled, keyWarnings = [] } = backup;
   const approximate = approximationsOf(backup);
   const cluster = history.clusterId === undefined ? "an unknown cluster" : `cluster ${history.clusterId.toString(16)}`;
   const exactness = approximate.length === 0 ? "The state is exact" : `Approximate: ${approximate.join(", ")}`;
@@ -352,5 +352,5 @@ function summaryOf(backup: RestoredBackup): string {
     stateTime === undefined ? `backed up at ${takenAt.toISOString()}` : `as it was at ${stateTime.toISOString()}`;
   return `Restored revision ${revision} of ${cluster}, history ${history.id}, ${when}
 ${exactness}. Authentication is ${isAuthEnabled ? "on" : "off"}.
-`;
+${keyWarnings.map((warning) => `Warning: ${warning}\n`).join("")}`;
 }

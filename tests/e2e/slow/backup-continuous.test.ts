@@ -55,6 +55,24 @@ test("overlapping shippers, merges and encryption leave one history that restore
   await expect(Repository.use(store, {}, (backups) => findRestorePoint(backups, 2))).rejects.toThrow("is encrypted");
 });
 
+test("a restore warns if only the file of the last shipment is gone", async () => {
+  const root = mkdtempSync(join(tmpdir(), "etcd-continuous-"));
+  const store = join(root, "store");
+  const subject = await Subject.start("ours", join(root, "data"));
+  onTestFinished(() => subject.stop().then(() => rmSync(root, { recursive: true })));
+  const repository = await Repository.open(store, { scratchParent: root });
+  const backup = new ContinuousBackup(subject.client, repository, { fullIntervalMs: 1e12, keptMs: 0 });
+  await backup.ship();
+  await subject.client.kv.put("key", "value");
+  await backup.ship();
+  await backup.close();
+  expect((await findRestorePoint(store, undefined)).warnings).toEqual([]);
+  for (const name of readdirSync(store)) if (name.includes("-changes-")) rmSync(join(store, name));
+  expect((await findRestorePoint(store, undefined)).warnings).toEqual([
+    "the newest files are missing: the backups end at revision 1, but had reached revision 2",
+  ]);
+});
+
 /** A member, a store, and shippers that list the store at each shipment. */
 async function openShipping() {
   const root = mkdtempSync(join(tmpdir(), "etcd-continuous-"));

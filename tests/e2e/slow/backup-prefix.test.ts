@@ -1,6 +1,6 @@
 /** The keys under a prefix, from a backup back into a cluster that runs. */
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { applyPrefixRestore, findRestorePoint, planPrefixRestore, takeBackup } from "@etcd-ts/backup";
@@ -64,6 +64,21 @@ test("etcdctl shows a preview, and with --apply restores the prefix and nothing 
   expect(await contents()).toEqual(before);
   expect((await runTool("etcdctl", ...words, "--apply", "--delete")).stdout).toContain("Restored: 4 keys changed");
   expect(await contents()).toEqual(["/a/changed=1", "/a/deleted\n=0", "/a/registered=1@2", "/a/same=0"]);
+});
+
+test("the preview and a restore's summary warn if the newest files are missing", async () => {
+  await client.kv.put("/a/first", "1");
+  await backUp();
+  await client.kv.put("/a/second", "1");
+  await backUp();
+  const preview = () =>
+    runTool("etcdctl", `--endpoints=${etcd.endpoints}`, "backup", "restore", directory, "--prefix=/a/");
+  expect((await preview()).stdout).not.toContain("Warning");
+  for (const name of readdirSync(directory)) if (name.includes("-changes-")) rmSync(join(directory, name));
+  const warning = "Warning: the newest files are missing: the backups end at revision 2, but had reached revision 3\n";
+  expect((await preview()).stdout).toContain(warning);
+  const { stdout } = await runTool("etcdutl", "snapshot", "restore", directory, `--data-dir=${directory}/restored`);
+  expect(stdout).toContain(warning);
 });
 
 test("more than a transaction takes is restored, and a write since the plan is not overwritten", async () => {

@@ -173,6 +173,7 @@ export class ContinuousBackup {
         const stored = await shipment.store(prepared, this.#pacer);
         this.#listener.stored?.(stored, undefined);
       }
+      this.#presence?.noteStored(shipment.position.revision);
       await this.#presence?.step();
       if (this.#isStarted) this.#presence?.start();
       const ageMs = performance.now() - this.#readAt;

@@ -37,7 +37,7 @@ export interface KeeperOptions {
   readonly isRepeated: boolean;
   /** Whether the writer has begun the history in an empty store. */
   readonly isFirst?: boolean | undefined;
-  /** The last revision that the writer has stored. Its reviews find later ones. */
+  /** The last revision that the writer has stored. */
   readonly storedRevision?: number | undefined;
   /** Resolves to the cluster's revision, or to undefined if the member has no quorum. */
   confirm(): Promise<number | undefined>;
@@ -138,6 +138,11 @@ export class HistoryKeeper {
     return performance.now() >= this.#reviewAt;
   }
 
+  /** The store has the history up to this revision. The next sign of life says so. */
+  noteStored(revision: number): void {
+    this.#storedRevision = Math.max(this.#storedRevision, revision);
+  }
+
   /** Returns false, and writes nothing, when the member has no quorum. */
   async showLife(): Promise<boolean> {
     const { history, writer, isRepeated, confirm, signal } = this.#options;
@@ -201,7 +206,7 @@ export class HistoryKeeper {
     const { history: id, signal } = this.#options;
     const own = standing.histories.find((history) => history.id === id);
     if (own === undefined) return false;
-    this.#storedRevision = Math.max(this.#storedRevision, own.newest.last);
+    this.noteStored(own.newest.last);
     const { kind } = judgeReview(standing, own, this.#options);
     if (kind === "nothing") return false;
     if (kind === "set-aside") return this.#setRivalsAside(standing);

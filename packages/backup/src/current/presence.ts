@@ -49,6 +49,10 @@ export class Presence {
     return failure ?? (this.#obstacle && obstacleText(this.#obstacle));
   }
 
+  noteStored(revision: number): void {
+    this.#keeper.noteStored(revision);
+  }
+
   /** Does one round, unless `start` has been called. It never rejects. */
   async step(): Promise<void> {
     if (this.#running !== undefined) return;

@@ -50,7 +50,7 @@ async function restorePrefix({ args, flags, connect, io }: Context): Promise<voi
   if (directory === undefined || args.length > 1) throw badArguments("backup restore expects one argument <directory>");
   const time = flags.has("time") ? parsePastTime(flags.string("time"), Date.now()) : undefined;
   const { client, endpoints, timed } = await connect();
-  const { applyPrefixRestore, findRestorePoint, planPrefixRestore, candidatesText } = await import("@etcd-ts/backup");
+  const { applyPrefixRestore, findRestorePoint, planPrefixRestore } = await import("@etcd-ts/backup");
   try {
     const history = flags.string("history") || undefined;
     await withRepository(directory, { identityFile: flags.string("identity-file") }, async (backups) => {
@@ -58,7 +58,7 @@ async function restorePrefix({ args, flags, connect, io }: Context): Promise<voi
       const options = { ...timed, deletesOthers: flags.bool("delete") };
       const plan = await planPrefixRestore(client, point, argumentBytes(flags.string("prefix")), options);
       io.out(planText(point, plan));
-      if (point.candidateRevisions !== undefined) io.out(`Warning: ${candidatesText(point.candidateRevisions)}\n`);
+      for (const warning of point.keyWarnings ?? []) io.out(`Warning: ${warning}\n`);
       if (flags.bool("apply")) io.out(`Restored: ${await applyPrefixRestore(client, plan, timed)} keys changed\n`);
       else io.out(`Nothing was changed. To do this, run the command with --revision=${point.revision} --apply\n`);
     });

@@ -37,7 +37,7 @@ export function scheduledBackups(
   let isTaking = false;
   const keepAlive = async (backup: TakenBackup, signal: AbortSignal): Promise<void> => {
     isTaking = false;
-    if (presence !== undefined) return;
+    if (presence !== undefined) return presence.noteStored(backup.revision);
     const { presenceAfter } = await import("@etcd-ts/backup");
     const changed = (): void => schedule.noteDoubt(presence?.doubt, presence?.obstacle);
     presence = await presenceAfter(client, backupDir, backup, {
@@ -46,6 +46,7 @@ export function scheduledBackups(
       changed,
       isBusy: () => isTaking,
     });
+    presence.noteStored(backup.revision);
     await presence.step();
     if (!signal.aborted) presence.start();
   };
