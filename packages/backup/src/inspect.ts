@@ -43,6 +43,8 @@ export interface HistoryReport {
   readonly isEncrypted?: boolean | undefined;
   /** Files that are missing or damaged, as sentences. */
   readonly problems: readonly string[];
+  /** The newest files are missing, but no more of them than a copy of a store in use can lack. */
+  readonly warning?: string | undefined;
   /**
    * Revisions between two ranges that the cluster had compacted before they were backed up. With `afterHistory`, they lie between
    * the end of that history and the first range, until the retention removes that range. Absent when there are none.
@@ -119,7 +121,15 @@ async function inspect(
     const missingEnd = await missingEndOf(backups, history, signal);
     const problems =
       missingEnd === undefined || missingEnd.mayBeLag ? report.problems : [...report.problems, missingEnd.text];
-    reports.push({ ...report, problems, sizeBytes: totalBytesOf(history.files), ...(status && { status }), ...writer });
+    const lag = missingEnd?.mayBeLag === true && { warning: missingEnd.text };
+    reports.push({
+      ...report,
+      ...lag,
+      problems,
+      sizeBytes: totalBytesOf(history.files),
+      ...(status && { status }),
+      ...writer,
+    });
   }
   return reports;
 }

@@ -74,7 +74,7 @@ test("verify fails, and a restore warns, when the newest files are gone", async 
     readdirSync(store).find((name) => /^\..*alive/.test(name)),
   );
   writeFileSync(sign, JSON.stringify({ ...JSON.parse(readFileSync(sign, "utf8")), isRepeated: true }));
-  expect(await verify()).not.toContain("Problem");
+  expect(await verify()).toContain(`Warning: ${problem}`);
   expect((await read((backups) => findRestorePoint(backups, undefined))).warnings).toEqual([problem]);
   await backUp();
   expect(await verify()).not.toContain("Problem");

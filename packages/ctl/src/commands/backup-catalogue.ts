@@ -112,6 +112,7 @@ function simpleText(history: HistoryReport): string {
   if (isEncrypted === true)
     lines.push("  Encrypted: listed from names alone; --identity-file shows what is approximate");
   lines.push(...gapTexts(history).map((gap) => `  Gap: ${gap}`));
+  if (history.warning !== undefined) lines.push(`  Warning: ${history.warning}`);
   lines.push(...problems.map((problem) => `  Problem: ${problem}`));
   return `${lines.join("\n")}\n`;
 }
@@ -126,9 +127,10 @@ function tableText(histories: readonly HistoryReport[]): string {
   );
   const problems = histories.flatMap(({ id, problems }) => problems.map((text) => `Problem in ${id}: ${text}\n`));
   const gaps = histories.flatMap((history) => gapTexts(history).map((text) => `Gap in ${history.id}: ${text}\n`));
+  const warnings = histories.map(({ id, warning }) => (warning === undefined ? "" : `Warning in ${id}: ${warning}\n`));
   const heads = ["history", "cluster", "revisions", "backed up", "files", "size", "partly approximate"];
   const writers = histories.map((history) => `History ${history.id}${statusText(history)}: ${writerText(history)}\n`);
-  return table(heads, rows) + writers.join("") + gaps.join("") + problems.join("");
+  return table(heads, rows) + writers.join("") + gaps.join("") + warnings.join("") + problems.join("");
 }
 
 function statusText({ status }: HistoryReport): string {
