@@ -287,6 +287,8 @@ export class Operator {
     site.forcedMember = site.processOf(survivor)?.entered;
     site.switchAllOff();
     await site.sleep(100);
+    // If its last start had the flag by mistake, the member ignores it now, and its log advises this step.
+    survivor.machine.disk.files.delete(`/${survivor.name}/JOIN.forced`);
     site.expected = "forced start";
     survivor.flags = { "force-new-cluster": "true" };
     site.switchOn(survivor);
