@@ -1,6 +1,6 @@
 /** A keyspace's everyday calls, against our member and Go etcd. */
 
-import { compare, connect, InvalidCursorError, json, op } from "@etcd-ts/client";
+import { compare, connect, InvalidCursorError, json, op, text } from "@etcd-ts/client";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { subject } from "../../harness/contract/client-servers.js";
 import { CuttableProxy } from "../../harness/network/proxy.js";
@@ -46,6 +46,44 @@ describe(`a keyspace with ${subject.name}`, () => {
     expect([await keys.count(), await keys.count({ prefix: "a/" })]).toEqual([5, 4]);
     expect([await keys.deleteAll({ prefix: "a/" }), await keys.deleteAll()]).toEqual([4, 1]);
     expect(await keysOf(etcd.keyspace("").list({ reverse: true }))).toEqual(["k0", "k."]);
+  });
+
+  it.each([
+    ["text", text],
+    ["JSON", json()],
+  ])("refuses to read bytes that are not UTF-8 as %s", async (_name, codec) => {
+    const skipped = [];
+    const names = etcd.keyspace("k/", codec, { onInvalid: (error) => skipped.push(error.key) });
+    await etcd.client.kv.put("k/latin", Buffer.from('"José"', "latin1"));
+    await names.put("replaced", "Jos\ufffd");
+    await expect(names.get("latin")).rejects.toThrow('the value of "k/latin" cannot be decoded: it is not UTF-8');
+    expect((await names.get("replaced")).value).toBe("Jos\ufffd");
+    expect([await keysOf(names.list()), skipped]).toEqual([["replaced"], ["k/latin"]]);
+    expect(await keysOf(names.list({ keysOnly: true }))).toEqual(["latin", "replaced"]);
+  });
+
+  it("does not take keys that are not UTF-8 for others", async () => {
+    const skipped = [];
+    const names = etcd.keyspace("k/", text, { onInvalid: (error) => skipped.push(error.message) });
+    const binary = [0xfe, 0xff].map((byte) => Uint8Array.of(...Buffer.from("k/"), byte));
+    const { revision } = await names.put("\ufffd", "valid");
+    for (const key of binary) await etcd.client.kv.put(key, "binary");
+    expect(await keysOf(names.list())).toEqual(["\ufffd"]);
+    expect(await keysOf(names.list({ keysOnly: true }))).toEqual(["\ufffd"]);
+    expect(skipped).toEqual(new Array(4).fill(expect.stringContaining("its key is not UTF-8")));
+
+    const view = await names.view();
+    const states = names.follow();
+    expect([[...view], [...(await states.next()).value]]).toEqual([[["\ufffd", "valid"]], [["\ufffd", "valid"]]]);
+    await view.waitFor((await etcd.client.kv.delete(binary[0])).header.revision);
+    expect([[...view], [...(await states.next()).value]]).toEqual([[["\ufffd", "valid"]], [["\ufffd", "valid"]]]);
+    view.close();
+    await states.return();
+
+    await names.put("last", "valid");
+    const changes = names.watch({ fromRevision: revision + 1 });
+    expect((await changes.next()).value).toMatchObject({ type: "put", entry: { key: "last" } });
+    await changes.return();
   });
 
   /** The keys of each page, until there is no cursor. */
@@ -100,7 +138,7 @@ describe(`a keyspace with ${subject.name}`, () => {
     ]);
     await etcd.client.kv.put("k/b/", "{");
     for (const byte of [0x80, 0x81, 0xff]) await etcd.client.kv.put(Buffer.from([...Buffer.from("k/b/"), byte]), "1");
-    expect(await pagesOf(keys, { prefix: "b/", limit: 1 })).toEqual(["", ...Array(3).fill("b/\ufffd")]);
+    expect(await pagesOf(keys, { prefix: "b/", limit: 1 })).toEqual(["", "", "", ""]);
   });
 
   it("a cursor outlasts a compaction and its key, unless the pages are of one revision", async () => {

@@ -1,7 +1,7 @@
 /** How values become bytes and back. */
 
 import { brand } from "@etcd-ts/api";
-import { toBytes, toText } from "../keys.js";
+import { toBytes } from "../keys.js";
 import { check, is, type Rule } from "../options.js";
 import { toJson } from "./json-value.js";
 import { isStandardSchema, parse, type StandardSchema } from "./standard-schema.js";
@@ -19,7 +19,7 @@ export interface Codec<T, Input = T> {
   readonly transforms?: boolean;
 }
 
-/** A stored value that the keyspace's codec cannot decode. `cause` is what the codec threw. */
+/** A stored value that the keyspace's codec cannot decode, or whose key is not UTF-8. `cause` is what the codec threw. */
 export class InvalidValueError extends TypeError {
   static {
     brand(InvalidValueError, "InvalidValueError");
@@ -38,8 +38,11 @@ export class InvalidValueError extends TypeError {
   }
 }
 
-/** UTF-8. Invalid bytes become U+FFFD. */
-export const text: Codec<string> = { encode: toBytes, decode: toText };
+// Without `ignoreBOM`, a leading U+FEFF would be dropped, and a value would not read back as it was written.
+const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+/** UTF-8. Other bytes are an invalid value. */
+export const text: Codec<string> = { encode: toBytes, decode: decodeText };
 
 // What is read must fit `new Response()`, which wants an ArrayBuffer behind it, and every Uint8Array may be written.
 // biome-ignore-start lint/suspicious: only `any` allows both, and the directive must stay in the declaration file
@@ -79,7 +82,9 @@ export function isJson(codec: Codec<unknown, never>): boolean {
 
 /** Whether the codec reads synchronously, and all that it writes. */
 export function isPlain({ encode, decode }: Codec<unknown, never>): boolean {
-  return encode === encodeJson ? decode === decodeJson : encode === toBytes && (decode === toText || decode === copyOf);
+  return encode === encodeJson
+    ? decode === decodeJson
+    : encode === toBytes && (decode === decodeText || decode === copyOf);
 }
 
 /** Some editors start a file with a byte order mark, which JSON.parse refuses. */
@@ -87,12 +92,20 @@ export function withoutMark(document: string): string {
   return document.replace(/^\ufeff/, "");
 }
 
+function decodeText(stored: Uint8Array): string {
+  try {
+    return utf8.decode(stored);
+  } catch (cause) {
+    throw new TypeError("it is not UTF-8; use the codec bytes", { cause });
+  }
+}
+
 function encodeJson(value: unknown): Uint8Array {
   return toBytes(toJson(value));
 }
 
 function decodeJson(stored: Uint8Array): unknown {
-  return JSON.parse(withoutMark(toText(stored)));
+  return JSON.parse(withoutMark(decodeText(stored)));
 }
 
 function copyOf(stored: Uint8Array): Uint8Array {

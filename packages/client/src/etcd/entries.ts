@@ -6,6 +6,7 @@ import { toBytes, toText } from "../keys.js";
 import { check, is } from "../options.js";
 import type { ClientClock } from "../transport.js";
 import { type Codec, InvalidValueError, isJson, isPlain } from "./codec.js";
+import { isBinaryName, nameOf } from "./key-name.js";
 import { type Encoding, editOf } from "./update-edit.js";
 
 /** A key with its value, as it was read or written. In JSON, its `lease` is a decimal string. */
@@ -148,11 +149,13 @@ export class Entries<T> {
 
   /** Throws `InvalidValueError`. */
   decode(kv: KeyValue): Entry<T> {
+    const key = this.nameOf(kv);
+    if (isBinaryName(key)) throw binaryKeyError(kv);
     try {
       const prepared = this.#prepared.get(kv);
       if (prepared !== undefined && "cause" in prepared) throw prepared.cause;
       const value = prepared === undefined ? (this.#codec.decode(kv.value) as T) : prepared.value;
-      return entryOf({ key: this.#nameOf(kv), value, revision: kv.modRevision, lease: kv.lease });
+      return entryOf({ key, value, revision: kv.modRevision, lease: kv.lease });
     } catch (cause) {
       throw new InvalidValueError(toText(kv.key), kv.modRevision, cause);
     }
@@ -168,8 +171,16 @@ export class Entries<T> {
     }
   }
 
-  listedKey(kv: KeyValue): ListedKey {
-    return { key: this.#nameOf(kv), revision: kv.modRevision };
+  /** Reports a key that is not UTF-8, and returns undefined for it. */
+  listedKey(kv: KeyValue): ListedKey | undefined {
+    const key = this.nameOf(kv);
+    if (!isBinaryName(key)) return { key, revision: kv.modRevision };
+    this.#onInvalid(binaryKeyError(kv));
+    return undefined;
+  }
+
+  nameOf({ key }: KeyValue): string {
+    return nameOf(key, this.prefix);
   }
 
   async *changes(events: AsyncIterable<Event>, wait: Wait): AsyncGenerator<Change<T>, void, undefined> {
@@ -179,7 +190,8 @@ export class Entries<T> {
       if (checking !== undefined) await checking;
       const before = this.#previous(prevKv);
       if (type === Event_EventType.DELETE) {
-        yield { type: "delete", key: this.#nameOf(kv), revision: kv.modRevision, ...before };
+        const key = this.nameOf(kv);
+        if (!isBinaryName(key)) yield { type: "delete", key, revision: kv.modRevision, ...before };
         continue;
       }
       const entry = this.decodeValid(kv);
@@ -195,8 +207,9 @@ export class Entries<T> {
       return {};
     }
   }
+}
 
-  #nameOf({ key }: KeyValue): string {
-    return toText(key).slice(this.prefix.length);
-  }
+function binaryKeyError({ key, modRevision }: KeyValue): InvalidValueError {
+  const cause = new TypeError("its key is not UTF-8; use the low-level client");
+  return new InvalidValueError(toText(key), modRevision, cause);
 }

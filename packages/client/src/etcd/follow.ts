@@ -5,10 +5,10 @@ import { Event_EventType, type KeyValue } from "@etcd-ts/api/mvccpb";
 import { Bounds } from "../bounds.js";
 import type { EtcdClient } from "../client.js";
 import { HistoryChangedError } from "../history-check.js";
-import { toText } from "../keys.js";
 import { backOff, isTemporary, throwIfOver } from "../persist.js";
 import type { LoopCall } from "../whole-call.js";
 import { type Entries, pairsPutBy } from "./entries.js";
+import { nameOf } from "./key-name.js";
 import { persistentPages, responseBatches } from "./reads.js";
 
 /** The values of a keyspace by key, as they were at a revision. */
@@ -97,7 +97,7 @@ async function* followStream<V>(
   const values = new Map<string, V>();
   const apply = (kv: KeyValue, { isDeleted }: { readonly isDeleted: boolean }): void => {
     const { createRevision } = kv;
-    const name = toText(kv.key).slice(prefix.length);
+    const name = nameOf(kv.key, prefix);
     const last = seen.get(name);
     const result = isDeleted ? undefined : read(kv, last?.createRevision === createRevision ? last : undefined);
     if (result === undefined) {

@@ -25,9 +25,8 @@ interface Layout {
 /** The encoding of a value that replaces `stored`, which was read as `value`. Call it before the callback can change that. */
 export function editOf(codec: Codec<unknown, unknown>, stored: Uint8Array, value: unknown): Encoding {
   const whole: Encoding = (next) => codec.encode(next);
-  if (!isJson(codec) && (typeof value !== "string" || !isPlain(codec))) return whole;
-  if (!isUtf8(stored)) return (next) => withoutReplacements(codec.encode(next));
-  if (!isJson(codec)) return whole;
+  // A codec may write with `json` and still read an older format.
+  if (!isJson(codec) || !isUtf8(stored)) return whole;
   const document = toText(stored);
   const layout = layoutOf(document);
   const isReadWhole = isWrittenAs(value, document, layout);
@@ -48,7 +47,6 @@ export function editOf(codec: Codec<unknown, unknown>, stored: Uint8Array, value
       (await writtenWhole(codec, next, layout)) ??
       merged(snapshotOf(await codec.decode(toBytes(document))), parsedIfValid(document), next);
   }
-  // A codec may write with `json` and still read an older format.
   const parsed = parsedIfValid(document);
   if (parsed === undefined) return whole;
   const seen = snapshotOf(value);
@@ -86,11 +84,6 @@ async function writtenWhole(
   } catch {
     return undefined;
   }
-}
-
-function withoutReplacements(bytes: Uint8Array): Uint8Array {
-  if (!toText(bytes).includes("\ufffd")) return bytes;
-  throw new TypeError("the stored value is not UTF-8, and its invalid bytes would be replaced; use the codec bytes");
 }
 
 function parsedIfValid(document: string): unknown {

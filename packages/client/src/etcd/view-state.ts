@@ -40,20 +40,20 @@ export class ViewState<T> {
     return events.flatMap(({ type, kv }) => {
       if (kv === undefined) return [];
       if (type !== Event_EventType.DELETE) return this.#put(kv);
-      return this.#delete(this.#entries.listedKey(kv).key, kv.modRevision);
+      return this.#delete(this.#entries.nameOf(kv), kv.modRevision);
     });
   }
 
   /** Takes all pairs of a read. The keys that are gone count as deleted at its revision. */
   replace(pairs: readonly KeyValue[], revision: number): Change<T>[] {
     const gone = new Set(this.#stored.keys());
-    for (const kv of pairs) gone.delete(this.#entries.listedKey(kv).key);
+    for (const kv of pairs) gone.delete(this.#entries.nameOf(kv));
     return [...pairs.flatMap((kv) => this.#put(kv)), ...[...gone].flatMap((key) => this.#delete(key, revision))];
   }
 
   #put(kv: KeyValue): Change<T>[] {
     const { createRevision, modRevision, value } = kv;
-    const { key } = this.#entries.listedKey(kv);
+    const key = this.#entries.nameOf(kv);
     const bytes = Buffer.from(value.buffer, value.byteOffset, value.length).toString("latin1");
     const last = this.#stored.get(key);
     if (last?.modRevision === modRevision && last.bytes === bytes) return [];
