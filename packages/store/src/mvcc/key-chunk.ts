@@ -129,17 +129,30 @@ export class KeyChunk {
     if (shared < this.#prefixLength) return key.charCodeAt(shared) > (this.#bytes[shared] as number) ? this.#length : 0;
     let lo = 0;
     let hi = this.#length;
+    // Keys may share far more than the chunk's prefix. What `key` shares with both bounds is not compared again.
+    let sharedWithLo = shared;
+    let sharedWithHi = shared;
     while (lo < hi) {
       const middle = (lo + hi) >>> 1;
-      if (this.#isBelow(this.#offset(middle), key)) lo = middle + 1;
-      else hi = middle;
+      const order = this.#compare(this.#offset(middle), key, Math.min(sharedWithLo, sharedWithHi));
+      if (order < 0) {
+        lo = middle + 1;
+        sharedWithLo = ~order;
+      } else {
+        hi = middle;
+        sharedWithHi = order;
+      }
     }
     return lo;
   }
 
-  /** Whether the first key is ≤ `key`. */
-  beginsAtOrBefore(key: string): boolean {
-    return this.lowerBound(key) > 0 || this.hasKeyAtOffset(this.#offset(0), key);
+  /** The length that the first key shares with `key`, which is at least `known`. It is complemented if the first key is ≤ `key`. */
+  compareFirst(key: string, known: number): number {
+    const shared = this.#sharedLength(key);
+    if (shared < this.#prefixLength) return key.charCodeAt(shared) > (this.#bytes[shared] as number) ? ~shared : shared;
+    const offset = this.#offset(0);
+    const order = this.#compare(offset, key, Math.max(shared, known));
+    return order === this.#prefixLength + suffixLength(this.#bytes, offset) ? ~order : order;
   }
 
   /** Inserts a key at the position where it belongs. */
@@ -270,18 +283,21 @@ export class KeyChunk {
     return at;
   }
 
-  /** Whether the key at `offset` is less than `key`, which begins with the prefix. */
-  #isBelow(offset: number, key: string): boolean {
+  /**
+   * The length that the key at `offset` shares with `key`, or its complement if that key is the lesser. They are known to share
+   * `known` bytes, which include the prefix.
+   */
+  #compare(offset: number, key: string, known: number): number {
     const bytes = this.#bytes;
     const prefixLength = this.#prefixLength;
     const length = prefixLength + suffixLength(bytes, offset);
     const shift = suffixStart(bytes, offset) - prefixLength;
     const end = Math.min(length, key.length);
-    for (let at = prefixLength; at < end; at++) {
+    for (let at = known; at < end; at++) {
       const difference = (bytes[at + shift] as number) - key.charCodeAt(at);
-      if (difference !== 0) return difference < 0;
+      if (difference !== 0) return difference < 0 ? ~at : at;
     }
-    return length < key.length;
+    return length < key.length ? ~end : end;
   }
 
   #beginWith(key: string): void {

@@ -131,11 +131,20 @@ export class KeySet implements KeySource {
     const order = this.#order;
     let lo = 1;
     let hi = this.#chunkCount;
+    // As in `KeyChunk.lowerBound`, a long common prefix is not compared at every step.
+    let sharedWithLo = 0;
+    let sharedWithHi = 0;
     while (lo < hi) {
       const middle = (lo + hi) >>> 1;
       const bound = bounds[order[middle] as number] as string;
-      const isUndecided = bound.length === boundLengthMax && key.startsWith(bound);
-      if (isUndecided ? this.chunk(middle).beginsAtOrBefore(key) : bound <= key) lo = middle + 1;
+      let isBefore = bound <= key;
+      if (bound.length === boundLengthMax && key.startsWith(bound)) {
+        const shared = this.chunk(middle).compareFirst(key, Math.min(sharedWithLo, sharedWithHi));
+        isBefore = shared < 0;
+        if (isBefore) sharedWithLo = ~shared;
+        else sharedWithHi = shared;
+      }
+      if (isBefore) lo = middle + 1;
       else hi = middle;
     }
     return lo - 1;
