@@ -2,6 +2,7 @@ import { createRangeResponse, createResponseHeader, decodeRangeResponse } from "
 import { createKeyValue } from "@etcd-ts/api/mvccpb";
 import { expect, it } from "vitest";
 import { printGet } from "./commands/get.js";
+import { printRole } from "./commands/role.js";
 import { type Format, Printer } from "./printer.js";
 
 const header = createResponseHeader({ clusterId: 1n, memberId: 2n, revision: 3, raftTerm: 4 });
@@ -62,4 +63,13 @@ it.each(formats)("prints values larger than its buffer as %s (hex: %s)", (format
 it("prints protobuf that decodes to the response", () => {
   const { kvs } = decodeRangeResponse(Buffer.concat(printed("protobuf", false, ["a", "b"])));
   expect(kvs.map(({ value }) => Buffer.from(value).toString())).toEqual(["a", "b"]);
+});
+
+it("prints the keys of a role byte for byte", () => {
+  const pieces: Buffer[] = [];
+  const printer = new Printer("simple", false, (text) => pieces.push(Buffer.from(text)));
+  const perm = [{ permType: 0, key: Uint8Array.of(0x61, 0xfd), rangeEnd: Uint8Array.of(0x61, 0xfe) }];
+  printRole("é", { header, perm }, printer);
+  const expected = "Role \xc3\xa9\nKV Read:\n\t[a\xfd, a\xfe) (prefix a\xfd)\nKV Write:\n";
+  expect(Buffer.concat(pieces).toString("latin1")).toBe(expected);
 });

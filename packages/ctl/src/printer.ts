@@ -82,7 +82,7 @@ export class Printer {
   }
 
   leaseId(id: bigint): string {
-    return this.hex ? hexId(id).padStart(16, "0") : String(id);
+    return this.hex ? leaseHex(id) : String(id);
   }
 
   header(header: ResponseHeader): string {
@@ -153,3 +153,8 @@ export const headerCodec: PrintCodec<ResponseHeader> = {
   size: sizeResponseHeader,
   encode: encodeResponseHeader,
 };
+
+/** A lease's id as Go's `%016x` prints it. A client may have chosen a negative one. */
+export function leaseHex(id: bigint): string {
+  return id < 0n ? `-${(-id).toString(16).padStart(15, "0")}` : id.toString(16).padStart(16, "0");
+}

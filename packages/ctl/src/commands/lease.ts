@@ -1,12 +1,12 @@
 import { lease, toJson } from "@etcd-ts/api";
 import type { LeaseKeepAliveResponse, ResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import { createResponseHeader } from "@etcd-ts/api/etcdserverpb";
-import { badArguments, ExitCode, ExitError, flag, hexId, parseInt64 } from "@etcd-ts/cli";
+import { badArguments, ExitCode, ExitError, flag, parseInt64 } from "@etcd-ts/cli";
 import { isEtcdError } from "@etcd-ts/client";
 import { leaseId } from "../arguments.js";
 import type { Command } from "../context.js";
 import { messageOf } from "../error-text.js";
-import { encoded, headerCodec, type Printer } from "../printer.js";
+import { encoded, headerCodec, leaseHex, type Printer } from "../printer.js";
 import { groups } from "./groups.js";
 
 export const leaseCommand: Command = {
@@ -29,7 +29,7 @@ export const leaseCommand: Command = {
         });
         const { header, id, ttl: granted, error } = response;
         printer.print({
-          simple: () => `lease ${shown(id)} granted with TTL(${granted}s)\n`,
+          simple: () => `lease ${leaseHex(id)} granted with TTL(${granted}s)\n`,
           fields: () => `${printer.header(header)}"ID" : ${printer.leaseId(id)}\n"TTL" : ${granted}\n`,
           json: () => flat(header, `"ID":${id},"TTL":${granted},"Error":${JSON.stringify(error)}`),
           protobuf: () => encoded(headerCodec, header),
@@ -56,7 +56,7 @@ export const leaseCommand: Command = {
         } catch (error) {
           if (!isEtcdError(error) || error.reason !== "leaseNotFound") throw error;
         }
-        if (printer.format === "simple") io.out(`lease ${shown(id)} expired or revoked.\n`);
+        if (printer.format === "simple") io.out(`lease ${leaseHex(id)} expired or revoked.\n`);
       },
     },
     {
@@ -66,7 +66,7 @@ export const leaseCommand: Command = {
         const { client, printer } = await connect();
         const { header, leases } = await badConnection(client.lease.list());
         printer.print({
-          simple: () => `found ${leases.length} leases\n${leases.map(({ id }) => `${shown(id)}\n`).join("")}`,
+          simple: () => `found ${leases.length} leases\n${leases.map(({ id }) => `${leaseHex(id)}\n`).join("")}`,
           fields: () => printer.header(header) + leases.map(({ id }) => `"ID" : ${printer.leaseId(id)}\n`).join(""),
           json: () => flat(header, `"leases":[${leases.map(({ id }) => `{"id":${id}}`).join(",")}]`),
           protobuf: () => encoded(headerCodec, header),
@@ -86,7 +86,7 @@ export const leaseCommand: Command = {
           throw new ExitError(ExitCode.error, `failed to revoke lease (${messageOf(error)})`);
         });
         printer.message(lease.leaseRevoke.response, response, {
-          simple: () => `lease ${shown(id)} revoked\n`,
+          simple: () => `lease ${leaseHex(id)} revoked\n`,
           fields: () => printer.header(response.header),
         });
       },
@@ -109,8 +109,8 @@ export const leaseCommand: Command = {
         const { out } = printer;
         printer.print({
           simple: () => {
-            if (grantedTtl === 0 && ttl === -1) return `lease ${shown(id)} already expired\n`;
-            out.text(`lease ${shown(id)} granted with TTL(${grantedTtl}s), remaining(${ttl}s)`);
+            if (grantedTtl === 0 && ttl === -1) return `lease ${leaseHex(id)} already expired\n`;
+            out.text(`lease ${leaseHex(id)} granted with TTL(${grantedTtl}s), remaining(${ttl}s)`);
             if (!keys) return "\n";
             out.text(", attached keys([");
             response.keys.forEach((key, at) => {
@@ -148,10 +148,6 @@ function ttlOf(text: string): number {
   }
 }
 
-function shown(id: bigint): string {
-  return hexId(id).padStart(16, "0");
-}
-
 /** Go's client puts the header's members beside the others. */
 function flat(header: ResponseHeader, members: string): string {
   return `{${headerMembers(header)},${members}}\n`;
@@ -172,7 +168,7 @@ async function badConnection<T>(response: Promise<T>): Promise<T> {
 function printKeepAlive({ header, id, ttl }: LeaseKeepAliveResponse, printer: Printer): void {
   const known = header ?? createResponseHeader();
   printer.print({
-    simple: () => `lease ${shown(id)} keepalived with TTL(${ttl})\n`,
+    simple: () => `lease ${leaseHex(id)} keepalived with TTL(${ttl})\n`,
     fields: () => `${printer.header(known)}"ID" : ${printer.leaseId(id)}\n"TTL" : ${ttl}\n`,
     json: () => flat(known, `"ID":${id},"TTL":${ttl}`),
     protobuf: () => encoded(headerCodec, known),

@@ -1,4 +1,4 @@
-import { auth, equalBytes, prefixRangeEnd } from "@etcd-ts/api";
+import { auth, bytesFromLatin1, equalBytes, latin1FromBytes, prefixRangeEnd } from "@etcd-ts/api";
 import { type Permission, Permission_Type } from "@etcd-ts/api/authpb";
 import { type AuthRoleGetResponse, createResponseHeader, type ResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import type { FlagValues } from "@etcd-ts/cli";
@@ -177,7 +177,8 @@ export function printRole(name: string, response: WithHeader<AuthRoleGetResponse
       if (name === "root" && perm.length === 0) return `Role root\nKV Read:\n${everything}KV Write:\n${everything}`;
       const read = lines([Permission_Type.READ, Permission_Type.READWRITE]);
       const write = lines([Permission_Type.WRITE, Permission_Type.READWRITE]);
-      return `Role ${name}\nKV Read:\n${read}KV Write:\n${write}`;
+      printer.out.text(`Role ${name}\n`);
+      return bytesFromLatin1(`KV Read:\n${read}KV Write:\n${write}`);
     },
     fields: () =>
       printer.header(header) +
@@ -190,10 +191,11 @@ export function printRole(name: string, response: WithHeader<AuthRoleGetResponse
   });
 }
 
+/** One character for each byte, because a key need not be UTF-8. */
 function rangeText({ key, rangeEnd }: Permission): string {
-  const start = Buffer.from(key).toString();
+  const start = latin1FromBytes(key);
   if (rangeEnd.length === 0) return start;
   if (equalBytes(rangeEnd, openEnd)) return `[${start}, <open ended>`;
-  const end = Buffer.from(rangeEnd).toString();
+  const end = latin1FromBytes(rangeEnd);
   return `[${start}, ${end})${equalBytes(prefixRangeEnd(key), rangeEnd) ? ` (prefix ${start})` : ""}`;
 }

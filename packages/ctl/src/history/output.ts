@@ -2,6 +2,7 @@
 
 import { decodeUtf8, encodeBase64 } from "@etcd-ts/api";
 import { hexEscaped, printable } from "@etcd-ts/cli";
+import { leaseHex } from "../printer.js";
 import type { Audit, AuditFile, Author, Gap } from "./audit-logs.js";
 import type { KeyChange, KeyHistory, KeyState } from "./changes.js";
 import { lineDifference } from "./difference.js";
@@ -31,7 +32,7 @@ export function historyJson({ key, compactedRevision, changes }: KeyHistory, aud
     revision: change.revision,
     type: change.after === undefined ? "DELETE" : "PUT",
     value: change.after && encodeBase64(change.after.value),
-    lease: change.after?.lease ? leaseText(change.after.lease) : undefined,
+    lease: change.after?.lease ? leaseHex(change.after.lease) : undefined,
     ...timeOf(change, audit),
     authors: audit && (audit.authors.get(change.revision) ?? []),
   }));
@@ -78,13 +79,9 @@ function differenceLines({ before, after }: KeyChange, { hex }: { readonly hex: 
   const isSame = before !== undefined && after !== undefined && Buffer.compare(before.value, after.value) === 0;
   const lease =
     after !== undefined && after.lease !== (before?.lease ?? 0n)
-      ? [`lease: ${after.lease === 0n ? "none" : leaseText(after.lease)}`]
+      ? [`lease: ${after.lease === 0n ? "none" : leaseHex(after.lease)}`]
       : [];
   return [...lease, ...(isSame ? ["the value is the same"] : lineDifference(linesOf(before), linesOf(after)))];
-}
-
-function leaseText(id: bigint): string {
-  return BigInt.asUintN(64, id).toString(16).padStart(16, "0");
 }
 
 function auditNotes({ changes }: KeyHistory, { authors, files }: Audit): readonly string[] {
