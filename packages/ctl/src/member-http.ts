@@ -12,6 +12,8 @@ export interface HttpOptions {
   readonly tls: TlsOptions | undefined;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
+  /** Called when the port has accepted the connection, before any handshake. */
+  readonly onAccepted?: () => void;
   /** Without it the request is a GET. */
   readonly post?: { readonly headers: Readonly<Record<string, string>>; readonly body: string };
 }
@@ -23,7 +25,10 @@ export async function getText(url: URL, options: HttpOptions): Promise<string | 
 }
 
 /** Rejects if no whole response arrives in time. */
-export async function getResponse(url: URL, { tls, timeoutMs, post, signal }: HttpOptions): Promise<HttpResponse> {
+export async function getResponse(
+  url: URL,
+  { tls, timeoutMs, post, signal, onAccepted }: HttpOptions,
+): Promise<HttpResponse> {
   const send: MemberRequest = (target, options, onResponse) => {
     const sent =
       target.protocol === "http:"
@@ -34,6 +39,7 @@ export async function getResponse(url: URL, { tls, timeoutMs, post, signal }: Ht
             onResponse,
           );
     signal?.addEventListener("abort", () => sent.destroy(), { once: true });
+    if (onAccepted !== undefined) sent.once("socket", (socket) => socket.once("connect", onAccepted));
     return sent;
   };
   return inForeground(shortRequest(url, { send, timeout: AbortSignal.timeout(timeoutMs), ...post }));

@@ -89,7 +89,7 @@ class Replacement {
       return (await client.cluster.memberList(timed)).members;
     } catch (error) {
       if (explainUnreachable(error, endpoints, this.#io) || !isEtcdError(error)) throw error;
-      const hint = "members can be replaced while a majority runs; without one, restore a snapshot";
+      const hint = 'members can be replaced while a majority runs; if that is lost for good, run "etcdctl recover"';
       throw new ExitError(ExitCode.error, `${messageOf(error)} (${hint})`);
     }
   }

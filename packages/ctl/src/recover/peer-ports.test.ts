@@ -25,7 +25,7 @@ async function listen(respond) {
 }
 
 /** The plan or the refusal for the loss of m2, m3 and m4, of which m2 has the peer URL. */
-async function planWith(peerUrl, survivors = [], applies = false, code = undefined, stopped = []) {
+async function planWith(peerUrl, survivors = [], applies = false, code = undefined, stopped = [], timeoutMs = 60_000) {
   const member = (id, probe, peerUrls = []) => ({ id, name: `m${id}`, peerUrls, clientUrls: [], probe });
   const failed = { kind: "failed", error: "" };
   const members = [
@@ -36,7 +36,7 @@ async function planWith(peerUrl, survivors = [], applies = false, code = undefin
   const report = { clusterId: "10", servedBy: "1", members };
   const survey = { kind: "survey", learnersMax: 1, leaseCount: 0, report };
   const { url } = await listen(({ method }) => (method === "POST" ? [200, survey] : [404, ""]));
-  const connected = { endpoints: [url], timed: { timeoutMs: 60_000 }, login: { username: "root", password: "secret" } };
+  const connected = { endpoints: [url], timed: { timeoutMs }, login: { username: "root", password: "secret" } };
   let text = "";
   const out = (line) => {
     text += line;
@@ -81,6 +81,18 @@ test("a closed peer port gives no warning", async () => {
   await once(server.close(), "close");
   expect(await planWith(url)).toMatch(plain);
 });
+
+test.each(["http", "https"])(
+  "a port that accepts %s and stays silent, as a frozen member's does, is doubtful",
+  async (scheme) => {
+    const server = createTcpServer((socket) => socket.on("error", () => {}).resume());
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void server.close());
+    const text = await planWith(`${scheme}://127.0.0.1:${server.address().port}`, [], true, undefined, [], 2000);
+    expect(text).toMatch(doubt);
+    expect(text).toContain("stays silent");
+  },
+);
 
 test("a TLS server that refuses the operator's certificate stops the recovery, unless the member is known to be empty", async () => {
   // The alert "handshake failure". Source: RFC 8446 §6.

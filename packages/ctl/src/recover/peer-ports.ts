@@ -23,7 +23,7 @@ import { goAlertText } from "../unreachable.js";
 export type PeerPort = { readonly member: ReportedMember; readonly url: string } & Finding;
 
 type Finding =
-  /** Nothing responds, or a process that says that it has no data or is another member. */
+  /** Nothing accepts a connection, or a process says that it has no data or is another member. */
   | { readonly kind: "absent" }
   /** The member has responded, with data of this cluster. */
   | { readonly kind: "member"; readonly probe: Probe }
@@ -42,8 +42,14 @@ export function askPeerPorts(report: ClusterReport, connected: Connected): Promi
   return Promise.all(
     targets.slice(0, advertisedUrlsMax).map(async ({ member, url }): Promise<PeerPort> => {
       const base = directPeerUrl(url, connected);
-      const get = (path: string): Promise<HttpResponse> => getResponse(new ZonedUrl(path, base), options);
-      const finding = base === undefined ? absent : await identify(member, report, get).catch(findingIn);
+      let isAccepted = false;
+      const onAccepted = (): void => {
+        isAccepted = true;
+      };
+      const get = (path: string): Promise<HttpResponse> =>
+        getResponse(new ZonedUrl(path, base), { ...options, onAccepted });
+      const failed = (error: NodeJS.ErrnoException): Finding => findingIn(error, { isAccepted });
+      const finding = base === undefined ? absent : await identify(member, report, get).catch(failed);
       return { member, url, ...finding };
     }),
   );
@@ -72,7 +78,9 @@ async function identify(
   return { kind: "member", probe: { kind: "responded", view } };
 }
 
-function findingIn(error: NodeJS.ErrnoException): Finding {
+function findingIn(error: NodeJS.ErrnoException, { isAccepted }: { readonly isAccepted: boolean }): Finding {
+  // The kernel accepts connections for a process that is frozen, and that process may go on at any time.
+  if (error.code === "ABORT_ERR" && isAccepted) return doubtful("it accepts a connection, and then stays silent");
   if (error.syscall === "connect" || unreachableCodes.includes(error.code ?? "")) return absent;
   if (error instanceof SyntaxError || error instanceof TypeError)
     return doubtful("its response is not that of a member");

@@ -138,7 +138,7 @@ async function runningClusters(env: Env, urls: readonly string[], name: string):
   if (served === undefined) return clusters;
   throw new Error(
     `cluster ${hexId(served.clusterId)} is running and member ${name} has served it; ` +
-      'replace the member ("etcdctl member replace"), or stop and empty all members',
+      'replace the member ("etcdctl member replace"); if the cluster has lost its quorum, first run "etcdctl recover"',
   );
 }
 
