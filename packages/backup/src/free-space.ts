@@ -56,5 +56,7 @@ async function requireRoom(path: string, sizeBytes: number): Promise<void> {
     () => undefined,
   );
   if (roomOf(room) >= sizeBytes) return;
-  throw new BackupError(`no space left for ${path}: a backup leaves ${reserveBytes} bytes free on its disk`);
+  throw new BackupError(
+    `no space left for ${path}: a backup leaves at least ${reserveBytes} bytes of its disk free for other programs`,
+  );
 }

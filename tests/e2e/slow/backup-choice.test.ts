@@ -61,7 +61,7 @@ test("verify fails, and a restore warns, when the newest files are gone", async 
   await put("a").then(() => backUp());
   const older = readdirSync(store);
   await put("b").then(() => backUp());
-  expect(await verify()).not.toContain("do not reach");
+  expect(await verify()).not.toContain("not backed up yet");
   for (const name of readdirSync(store)) if (!name.startsWith(".") && !older.includes(name)) rmSync(join(store, name));
   const { revision } = (await subject.client.kv.get("b")).header;
   const problem = `the newest files are missing: the backups end at revision ${revision - 1}, but had reached revision ${revision}`;

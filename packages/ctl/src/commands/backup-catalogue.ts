@@ -139,8 +139,7 @@ function statusText({ status }: HistoryReport): string {
 
 function writerText({ writer = "an unknown member", aliveAt, unsavedRevision, predecessor }: HistoryReport): string {
   const alive = aliveAt === undefined ? "" : `, last alive ${aliveAt.toISOString().replace(/\.\d+/, "")}`;
-  const unsaved =
-    unsavedRevision === undefined ? "" : ` at revision ${unsavedRevision}, which the backups do not reach`;
+  const unsaved = unsavedRevision === undefined ? "" : ` at revision ${unsavedRevision}, which was not backed up yet`;
   return `Written by ${writer}${alive}${unsaved}${predecessor === undefined ? "" : `; comes from history ${predecessor}`}`;
 }
 
