@@ -199,6 +199,7 @@ export {
   space,
   watch,
 } from "./services.js";
+export { type ReadonlyStringMap, StringMap, StringSet } from "./string-map.js";
 export { decodeUtf8, encodeUtf8, sizeUtf8 } from "./utf8.js";
 export { isV2MetadataRequest } from "./v2-request.js";
 export { emptyBytes, nestingDepthMax, wasCanonical } from "./wire-reader.js";

@@ -1,6 +1,6 @@
 /** etcd's HashKV, computed from a backup: a backup is good when it has the hash that the member gives its own keys. */
 
-import { crc32c, latin1FromBytes } from "@etcd-ts/api";
+import { crc32c, latin1FromBytes, type ReadonlyStringMap, StringMap } from "@etcd-ts/api";
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import { KeyValueHasher } from "@etcd-ts/store";
 import type { OpenChain } from "./open-chain.js";
@@ -32,15 +32,15 @@ export async function hashOf(backup: OpenChain, { revision, compactRevision }: H
 }
 
 /** Key → revision of the records that count although they are not after the compaction. */
-async function keptRecords(backup: OpenChain, bounds: HashBounds): Promise<ReadonlyMap<string, number>> {
-  if (bounds.compactRevision === 0) return new Map();
+async function keptRecords(backup: OpenChain, bounds: HashBounds): Promise<ReadonlyStringMap<number>> {
+  if (bounds.compactRevision === 0) return new StringMap();
   const live = await liveRevisions(backup, bounds.revision);
   // When no key is left, etcd hashes every record that the compaction has kept.
   return live.size > 0 ? live : liveRevisions(backup, bounds.compactRevision);
 }
 
-async function liveRevisions(backup: OpenChain, revision: number): Promise<ReadonlyMap<string, number>> {
-  const live = new Map<string, number>();
+async function liveRevisions(backup: OpenChain, revision: number): Promise<ReadonlyStringMap<number>> {
+  const live = new StringMap<number>();
   await backup.eachRecord(revision, ({ main, isTombstone, value }) => {
     const key = latin1FromBytes(decodeKeyValue(value).key);
     if (isTombstone) live.delete(key);

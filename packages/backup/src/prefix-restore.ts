@@ -4,7 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
-import { bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
+import { bytesFromLatin1, latin1FromBytes, StringMap } from "@etcd-ts/api";
 import { decodeKeyValue, type KeyValue } from "@etcd-ts/api/mvccpb";
 import { type CallOptions, type Compare, compare, type EtcdClient, type Op, op } from "@etcd-ts/client";
 import { BackupError } from "./error.js";
@@ -52,7 +52,7 @@ export async function planPrefixRestore(
   prefix: Uint8Array,
   { deletesOthers = false, ...call }: PrefixOptions = {},
 ): Promise<PrefixPlan> {
-  const wanted = new Map<string, { readonly digest: string; readonly lease: bigint }>();
+  const wanted = new StringMap<{ readonly digest: string; readonly lease: bigint }>();
   const start = latin1FromBytes(prefix);
   await eachKeyValue(point, call, (kv, { isTombstone }) => {
     const name = latin1FromBytes(kv.key);
@@ -97,12 +97,12 @@ export async function applyPrefixRestore(
   call: Pick<CallOptions, "signal" | "timeoutMs"> = {},
 ): Promise<number> {
   const batches = new Batches(client, call);
-  const toWrite = new Map<string, PlannedKey>();
+  const toWrite = new StringMap<PlannedKey>();
   for (const planned of keys) {
     if (planned.action === "create" || planned.action === "overwrite")
       toWrite.set(latin1FromBytes(planned.key), planned);
   }
-  const lastRevisions = new Map<string, number>();
+  const lastRevisions = new StringMap<number>();
   await eachKeyValue(point, call, (kv, { main }) => {
     if (toWrite.has(latin1FromBytes(kv.key))) lastRevisions.set(latin1FromBytes(kv.key), main);
     return undefined;

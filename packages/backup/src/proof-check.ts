@@ -1,6 +1,6 @@
 /** Compares data with a proof (proof.ts). Everything here is pure. */
 
-import { latin1FromBytes } from "@etcd-ts/api";
+import { latin1FromBytes, StringMap } from "@etcd-ts/api";
 import type { KeyDigest, KeyRecord, Proof, Spans, StateChange } from "@etcd-ts/api/backuppb";
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import { type Digester, digesterOf, keyDigestMax } from "./digester.js";
@@ -70,7 +70,7 @@ export function checkState(proof: Proof, knownAfter: number, changes: readonly S
 
 /** One digest of all keys that exist at a revision. Compaction before that revision does not change it. */
 export class LiveKeysDigest {
-  readonly #digests = new Map<string, number>();
+  readonly #digests = new StringMap<number>();
 
   /** `digest` is that of the record. */
   add(record: KeyRecord, digest: number): void {

@@ -1,6 +1,6 @@
 /** Decides which backup has a revision, how exactly, and its rows. */
 
-import { latin1FromBytes } from "@etcd-ts/api";
+import { latin1FromBytes, StringMap } from "@etcd-ts/api";
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import { encodeLeaseRow, encodeRevisionKey, leaseRowKey, type StatePart, statePartOf } from "@etcd-ts/store";
 import { isLater } from "./backup-file.js";
@@ -284,7 +284,7 @@ export async function eachRow(point: RestorePoint, visit: BucketVisitor): Promis
     await backup.eachFullRow((bucket, key, value) =>
       statePartOf(bucket, key) === undefined ? visit(bucket, key, value) : undefined,
     );
-    const leaseOfKey = new Map<string, bigint>();
+    const leaseOfKey = new StringMap<bigint>();
     const checksLeases = found.approximate.includes("leases");
     await backup.eachRecord(revision, ({ main, sub, isTombstone, value }) => {
       if (checksLeases) noteLeaseOfKey(leaseOfKey, value);
@@ -301,7 +301,7 @@ export async function eachRow(point: RestorePoint, visit: BucketVisitor): Promis
 }
 
 /** A deletion's record has no lease. */
-function noteLeaseOfKey(leaseOfKey: Map<string, bigint>, record: Uint8Array): void {
+function noteLeaseOfKey(leaseOfKey: StringMap<bigint>, record: Uint8Array): void {
   const { key, lease } = decodeKeyValue(record);
   if (lease === 0n) leaseOfKey.delete(latin1FromBytes(key));
   else leaseOfKey.set(latin1FromBytes(key), lease);

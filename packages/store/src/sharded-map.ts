@@ -5,19 +5,32 @@
  * Entries are in no order that means anything.
  */
 
+import { StringMap } from "@etcd-ts/api";
+
 const shardCount = 256;
 const shardMask = shardCount - 1;
 /** Characters of a key that its shard depends on, at most. */
 const sampledCharacters = 32;
 
+/** What a `Map` and a `StringMap` have in common. */
+interface Shard<Key, Value> {
+  readonly size: number;
+  has(key: Key): boolean;
+  get(key: Key): Value | undefined;
+  set(key: Key, value: Value): unknown;
+  delete(key: Key): boolean;
+  values(): Iterable<Value>;
+}
+
 export class ShardedMap<Key, Value> {
   readonly #shardOf: (key: Key) => number;
-  readonly #shards: readonly Map<Key, Value>[] = Array.from({ length: shardCount }, () => new Map<Key, Value>());
+  readonly #shards: readonly Shard<Key, Value>[];
   #size = 0;
 
   /** `shardOf` spreads the keys over all integers; see below. */
-  constructor(shardOf: (key: Key) => number) {
+  constructor(shardOf: (key: Key) => number, newShard: () => Shard<Key, Value> = () => new Map()) {
     this.#shardOf = shardOf;
+    this.#shards = Array.from({ length: shardCount }, newShard);
   }
 
   get size(): number {
@@ -59,9 +72,14 @@ export class ShardedMap<Key, Value> {
     for (const shard of this.#shards) yield* shard.values();
   }
 
-  #shard(key: Key): Map<Key, Value> {
-    return this.#shards[this.#shardOf(key) & shardMask] as Map<Key, Value>;
+  #shard(key: Key): Shard<Key, Value> {
+    return this.#shards[this.#shardOf(key) & shardMask] as Shard<Key, Value>;
   }
+}
+
+/** A map by the keys of the store. */
+export function shardedByKey<Value>(): ShardedMap<string, Value> {
+  return new ShardedMap(shardOfKey, () => new StringMap<Value>());
 }
 
 /** For keys of the store, latin1 strings: characters from all of the key, the last one included. */

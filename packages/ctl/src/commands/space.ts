@@ -4,7 +4,7 @@
  * etcd serves: the keys as of the last compaction, then all changes since.
  */
 
-import { keyPrefix, latin1FromBytes, nextKey, zeroByte } from "@etcd-ts/api";
+import { keyPrefix, latin1FromBytes, nextKey, StringMap, zeroByte } from "@etcd-ts/api";
 import { type KeyValue, sizeKeyValue } from "@etcd-ts/api/mvccpb";
 import { badArguments, ExitCode, ExitError, hexEscaped, humanBytes, intFlag, printable, table } from "@etcd-ts/cli";
 import { type EtcdClient, isCompactedError, isEtcdError } from "@etcd-ts/client";
@@ -66,9 +66,9 @@ const markBytes = 1;
 /** Takes the revisions of each key in their order. */
 class SpaceUsage {
   readonly #depth: number;
-  readonly #usages = new Map<string, Usage>();
+  readonly #usages = new StringMap<Usage>();
   /** Bytes of each live key. */
-  readonly #live = new Map<string, number>();
+  readonly #live = new StringMap<number>();
 
   constructor(depth: number) {
     this.#depth = depth;

@@ -1,5 +1,6 @@
 /** What `etcdctl import` would change, and the text that shows it. */
 
+import { StringSet } from "@etcd-ts/api";
 import type { Io } from "@etcd-ts/cli";
 import { asFolder, type ByteText } from "../transfer/bytes.js";
 import { type Cluster, prefixRange } from "../transfer/cluster.js";
@@ -57,7 +58,7 @@ async function findOthers(
   cluster: Cluster,
   { entries, prefix, separator }: Input,
 ): Promise<Pick<Plan, "deletions" | "spared">> {
-  const inFile = new Set(entries.map(({ key }) => key));
+  const inFile = new StringSet(entries.map(({ key }) => key));
   const deletions: Deletion[] = [];
   const spared: ByteText[] = [];
   await withProgress(io, "Looking for keys to delete", async (show) => {

@@ -4,6 +4,7 @@
  * them, with the line's number.
  */
 
+import { StringMap } from "@etcd-ts/api";
 import { encodeText } from "./bytes.js";
 import { lineAt, withLineFeeds } from "./file-text.js";
 import { ImportError } from "./import-error.js";
@@ -12,7 +13,7 @@ import type { Caveat, Setting } from "./settings.js";
 /** Throws `ImportError`. */
 export function envSettings(source: string): readonly Setting[] {
   const text = withLineFeeds(source);
-  const settings = new Map<string, Setting>();
+  const settings = new StringMap<Setting>();
   let offset = 0;
   const take = (pattern: RegExp): RegExpExecArray | null => {
     pattern.lastIndex = offset;

@@ -1,5 +1,6 @@
 /** A JSON file as a syntax tree, which keeps the source text of numbers and the line of every node. */
 
+import { type ReadonlyStringMap, StringMap } from "@etcd-ts/api";
 import { type Node, type ParseError, parseTree, printParseErrorCode, visit } from "jsonc-parser";
 import { type ByteText, encodeText } from "./bytes.js";
 import { lineAt } from "./file-text.js";
@@ -51,9 +52,9 @@ export class JsonDocument {
   }
 
   /** The fields of an object; `known` lists those that it may have. */
-  fields(object: Node, known?: readonly string[]): ReadonlyMap<string, Node> {
+  fields(object: Node, known?: readonly string[]): ReadonlyStringMap<Node> {
     if (object.type !== "object") throw this.error({ kind: "notEntry" }, object);
-    const fields = new Map<string, Node>();
+    const fields = new StringMap<Node>();
     for (const property of object.children ?? []) {
       const [name, value = property] = property.children ?? [];
       const field = String(name?.value);

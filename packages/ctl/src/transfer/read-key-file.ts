@@ -3,6 +3,7 @@
  * either read exactly or refused with its cause and line; nothing is guessed.
  */
 
+import { type ReadonlyStringMap, StringMap } from "@etcd-ts/api";
 import { type ByteText, encodeText, showKey } from "./bytes.js";
 import { ttlSecondsMax } from "./cluster.js";
 import { ImportError } from "./import-error.js";
@@ -101,7 +102,7 @@ function readExportedEntry(document: JsonDocument, node: Node): ReadEntry {
   return { node, entry: { key, value, lease: exportedLease(document, fields) }, form };
 }
 
-function exportedLease(document: JsonDocument, fields: ReadonlyMap<string, Node>): EntryLease | undefined {
+function exportedLease(document: JsonDocument, fields: ReadonlyStringMap<Node>): EntryLease | undefined {
   const [lease, ttl] = [fields.get("lease"), fields.get("ttl")];
   if (lease === undefined) {
     if (ttl !== undefined) throw document.error({ kind: "ttlWithoutLease" }, ttl);
@@ -141,7 +142,7 @@ function etcdctlLease(document: JsonDocument, node: Node): EntryLease | undefine
 
 /** A key may be repeated only with the same value and lease. */
 function withoutRepeats(document: JsonDocument, read: readonly ReadEntry[]): readonly Entry[] {
-  const entries = new Map<ByteText, Entry>();
+  const entries = new StringMap<Entry>();
   for (const { node, entry } of read) {
     const earlier = entries.get(entry.key);
     if (earlier !== undefined && (earlier.value !== entry.value || earlier.lease?.id !== entry.lease?.id)) {

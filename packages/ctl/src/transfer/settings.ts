@@ -1,5 +1,6 @@
 /** A plain configuration file as names and values, before they are given a prefix. */
 
+import { StringMap } from "@etcd-ts/api";
 import { type ByteText, showKey } from "./bytes.js";
 import { ImportError } from "./import-error.js";
 import type { Entry } from "./key-file.js";
@@ -26,7 +27,7 @@ export interface Destination {
 /** Two settings may have one key only if they have one value. Throws `ImportError`. */
 export function entriesOf(settings: readonly Setting[], { prefix, separator }: Destination): readonly Entry[] {
   if (settings.length === 0) throw new ImportError({ kind: "noKeys" });
-  const entries = new Map<ByteText, Entry>();
+  const entries = new StringMap<Entry>();
   for (const { path, value, line } of settings) {
     const key = prefix + path.join(separator);
     if (key === "") throw new ImportError({ kind: "badName" }, line());

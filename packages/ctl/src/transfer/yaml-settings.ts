@@ -5,6 +5,7 @@
  * Source: yaml.org/spec/1.2.2, yaml.org/type/merge.html, yaml.org/type/binary.html.
  */
 
+import { type ReadonlyStringMap, StringMap, StringSet } from "@etcd-ts/api";
 import type { Alias, Document, Node, Scalar, YAMLMap } from "yaml";
 import { type ByteText, encodeText, fromBytes } from "./bytes.js";
 import { lineAt, withLineFeeds } from "./file-text.js";
@@ -66,7 +67,7 @@ class YamlReader {
     return this.#settings;
   }
 
-  #addFields(fields: ReadonlyMap<string, Field>, parents: readonly ByteText[]): void {
+  #addFields(fields: ReadonlyStringMap<Field>, parents: readonly ByteText[]): void {
     const { isMap, isScalar } = this.#parser;
     for (const [field, { key, value }] of fields) {
       const path = [...parents, this.#bytes(field, field, key)];
@@ -87,10 +88,10 @@ class YamlReader {
   }
 
   /** A mapping's own fields override merged ones, and of those the first counts. */
-  #fields(map: YAMLMap, depth: number): ReadonlyMap<string, Field> {
+  #fields(map: YAMLMap, depth: number): ReadonlyStringMap<Field> {
     const { isMap, isScalar, isSeq } = this.#parser;
-    const fields = new Map<string, Field>();
-    const own = new Set<string>();
+    const fields = new StringMap<Field>();
+    const own = new StringSet();
     for (const pair of map.items) {
       const key = this.#resolve((pair.key as Node | null) ?? map, depth);
       const value = pair.value as Node | null;

@@ -7,7 +7,7 @@
  * feed once it has every event that this has already passed on. If the shared feed fails, each goes on by itself.
  */
 
-import { latin1FromBytes } from "@etcd-ts/api";
+import { latin1FromBytes, StringMap } from "@etcd-ts/api";
 import type { ResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import type { Event } from "@etcd-ts/api/mvccpb";
 import { type EtcdClient, HistoryChangedError, type Watcher, type WatchResponse } from "@etcd-ts/client";
@@ -54,7 +54,7 @@ const joinCheckMs = 500;
 
 export class SharedWatches {
   readonly #client: EtcdClient;
-  readonly #groups: Map<string, Group> = new Map();
+  readonly #groups: StringMap<Group> = new StringMap();
   readonly #feedOf: Map<Subscriber, Feed> = new Map();
   /** By the metadata of their watches. */
   readonly #sharedStreams: Map<string, UpstreamStream> = new Map();

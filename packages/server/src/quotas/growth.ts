@@ -1,6 +1,6 @@
 /** Computes by how much a write can let the live keys under each limited prefix grow. */
 
-import { latin1FromBytes } from "@etcd-ts/api";
+import { latin1FromBytes, type ReadonlyStringMap, StringMap } from "@etcd-ts/api";
 import type { RequestOp } from "@etcd-ts/api/etcdserverpb";
 import type { Budget, Task } from "@etcd-ts/store";
 import type { Amount, PrefixUsage } from "./prefix-usage.js";
@@ -15,7 +15,7 @@ export interface Put {
 /** The amount is the most that the write adds, whichever branches it takes. */
 export interface Growth extends Amount {
   /** The largest put to each key in any branch, by latin1 key. */
-  readonly puts: ReadonlyMap<string, Put>;
+  readonly puts: ReadonlyStringMap<Put>;
 }
 
 /**
@@ -28,7 +28,7 @@ export function* growthTask(
   revision: () => number,
   budget: Budget,
 ): Task<Map<string, Growth>> {
-  const puts = new Map<string, Map<string, Put>>();
+  const puts = new Map<string, StringMap<Put>>();
 
   function* amountsOf(ops: readonly RequestOp[]): Task<Map<string, Amount>> {
     const amounts = new Map<string, Amount>();
@@ -47,7 +47,7 @@ export function* growthTask(
         budget.spendOnBytes(put.present ?? 0);
         for (const prefix of prefixes) {
           add(prefix, growthOf(put));
-          const known = puts.get(prefix) ?? new Map<string, Put>();
+          const known = puts.get(prefix) ?? new StringMap<Put>();
           if (put.size > (known.get(key)?.size ?? 0)) puts.set(prefix, known.set(key, put));
         }
       } else if (request?.kind === "requestTxn") {
@@ -64,7 +64,7 @@ export function* growthTask(
 
   const amounts = yield* amountsOf([op]);
   return new Map(
-    Array.from(amounts, ([prefix, amount]) => [prefix, { ...amount, puts: puts.get(prefix) ?? new Map() }]),
+    Array.from(amounts, ([prefix, amount]) => [prefix, { ...amount, puts: puts.get(prefix) ?? new StringMap() }]),
   );
 }
 

@@ -3,7 +3,7 @@
  * after that one cursor reads the rows that are written and adds their difference.
  */
 
-import { latin1FromBytes } from "@etcd-ts/api";
+import { latin1FromBytes, StringMap } from "@etcd-ts/api";
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import type { Budget, Mvcc, ReadView, SlicedRead, Task } from "@etcd-ts/store";
 
@@ -51,7 +51,7 @@ export class PrefixUsage {
   /** The next row to read. */
   #cursor = { main: 0, sub: 0 };
   /** The puts of the revision at the cursor: a transaction may delete a key that it has just put. */
-  #puts = { main: 0, sizes: new Map<string, number>() };
+  #puts = { main: 0, sizes: new StringMap<number>() };
 
   constructor(store: UsageStore, onCounted?: UsageListener) {
     this.#store = store;
@@ -138,7 +138,7 @@ export class PrefixUsage {
   }
 
   #add({ key, main, isNew, size }: Change): void {
-    if (this.#puts.main !== main) this.#puts = { main, sizes: new Map() };
+    if (this.#puts.main !== main) this.#puts = { main, sizes: new StringMap() };
     const previous = isNew ? undefined : (this.#puts.sizes.get(key) ?? this.sizeAt(key, main - 1));
     if (size !== undefined) this.#puts.sizes.set(key, size);
     for (const prefix of this.prefixesOf(key)) {

@@ -7,6 +7,7 @@
  *   To that comes what has since been freed under the keys of the writes, which they may fill again.
  */
 
+import { StringMap } from "@etcd-ts/api";
 import { type Growth, growthOf, type Put } from "./growth.js";
 import { isSettled, type OpenCall } from "./open-call.js";
 import type { Amount } from "./prefix-usage.js";
@@ -31,7 +32,7 @@ const noPuts: Growth["puts"] = new Map();
 
 export class Reservations {
   #writes: Write[] = [];
-  readonly #keys = new Map<string, PendingKey>();
+  readonly #keys = new StringMap<PendingKey>();
   readonly #byKey: Amount = { keys: 0, bytes: 0 };
   readonly #byWrite: Amount = { keys: 0, bytes: 0 };
   /** The amount of settled writes that the count may not include yet. */
@@ -78,7 +79,7 @@ export class Reservations {
   /** Forgets the writes that are settled. `isCounted`: the count includes all that was applied, so their share is free. */
   release(isCounted: boolean): void {
     const before = this.total();
-    const touched = new Map<string, PendingKey>();
+    const touched = new StringMap<PendingKey>();
     this.#writes = this.#writes.filter(({ call, growth }) => {
       if (!isSettled(call)) return true;
       this.#sumWrite(growth, -1);

@@ -1,6 +1,6 @@
 /** Turns a rebuilt database, with its log applied, into the one that the snapshot holds. */
 
-import { bytesFromLatin1, emptyBytes, encodeUtf8, latin1FromBytes, messageBytes } from "@etcd-ts/api";
+import { bytesFromLatin1, emptyBytes, encodeUtf8, latin1FromBytes, messageBytes, StringSet } from "@etcd-ts/api";
 import { decodeUser, encodeRole, encodeUser, sizeRole, sizeUser } from "@etcd-ts/api/authpb";
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
 import { decodeRecord, encodeRevisionKey, leaseRowKey, RecordHead } from "@etcd-ts/store";
@@ -61,7 +61,7 @@ export function settleKeys(
 /** Reports the keys that a database, which could not be started from, has changed after the result's last revision. */
 export function reportLaterRows({ name, rows }: NamedRows, revision: number, report: Report): void {
   const head = new RecordHead();
-  const changed = new Set<string>();
+  const changed = new StringSet();
   for (const { value, isDamaged } of rowsIn(rows, keyTable, encodeRevisionKey(revision + 1, 0))) {
     if (!isDamaged && head.read(value)) changed.add(latin1FromBytes(value, head.keyStart, head.keyEnd));
   }

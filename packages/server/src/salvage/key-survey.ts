@@ -8,7 +8,7 @@
  * - It is *uncertain*: its last intact row may not be its last one.
  */
 
-import { bytesFromLatin1, compareBytes, latin1FromBytes } from "@etcd-ts/api";
+import { bytesFromLatin1, compareBytes, latin1FromBytes, StringMap, StringSet } from "@etcd-ts/api";
 import { decodeRecord, encodeTombstone, KeyIndex, RecordHead, type StoredRecord } from "@etcd-ts/store";
 import { isTombstoneKey, readMain, readSub, writeRevisionKey } from "@etcd-ts/store/rows";
 import type { Codec } from "../storage/blocks/block.js";
@@ -42,16 +42,16 @@ const latest = Number.MAX_SAFE_INTEGER;
 const searchedKeysMax = 100_000_000;
 
 export class KeySurvey {
-  readonly lost: Map<string, LostPut> = new Map();
+  readonly lost: StringMap<LostPut> = new StringMap();
   /** Why a key is uncertain, unless that is only for `doubt`. */
-  readonly uncertain: Map<string, string> = new Map();
+  readonly uncertain: StringMap<string> = new StringMap();
   /** Every key whose last row is at or below this revision is uncertain. */
   doubt: { readonly main: number; readonly reason: string } | undefined;
   /** The revision of the last row. */
   last: Revision = { main: 0, sub: 0 };
   readonly #index = new KeyIndex();
   /** Keys that were deleted by a lost row. */
-  readonly #deleted = new Set<string>();
+  readonly #deleted = new StringSet();
   readonly #compaction: Compaction;
   readonly #crc32c: Codec["crc32c"];
   readonly #report: Report;

@@ -4,7 +4,7 @@
  * The log also has puts that were refused, and may lack the right one, so these rows are an unreliable source.
  */
 
-import { latin1FromBytes, messageBytes } from "@etcd-ts/api";
+import { latin1FromBytes, messageBytes, type ReadonlyStringMap, StringMap } from "@etcd-ts/api";
 import type { PutRequest } from "@etcd-ts/api/etcdserverpb";
 import { encodeKeyValue, sizeKeyValue } from "@etcd-ts/api/mvccpb";
 import type { Entry } from "@etcd-ts/raft";
@@ -28,7 +28,7 @@ const followersMax = 500;
 /** The damaged rows of `stored` that the entries explain, in order. */
 export function loggedRows(stored: StoredRows, entries: readonly Entry[], crc32c: Codec["crc32c"]): StoredRow[] {
   const puts = new LoggedPuts(entries, crc32c);
-  const lives = new Map<string, Life>();
+  const lives = new StringMap<Life>();
   const head = new RecordHead();
   const found: StoredRow[] = [];
   let previous = "";
@@ -49,7 +49,7 @@ function rebuilt(
   row: StoredRow,
   puts: LoggedPuts,
   previous: string,
-  lives: ReadonlyMap<string, Life>,
+  lives: ReadonlyStringMap<Life>,
   crc32c: Codec["crc32c"],
 ): Uint8Array | undefined {
   const modRevision = readMain(row.key);
@@ -96,7 +96,7 @@ function mostSimilar(row: StoredRow, match: Uint8Array, puts: LoggedPuts, crc32c
 class LoggedPuts {
   readonly #puts: readonly PutRequest[];
   /** The positions of each key's puts. */
-  readonly #byKey = new Map<string, number[]>();
+  readonly #byKey = new StringMap<number[]>();
   readonly #crc32c: Codec["crc32c"];
   /** Each is the checksum of a put's key and value. */
   readonly #checksums: Int32Array;

@@ -16,7 +16,7 @@ import { assert, limits, type Reason } from "@etcd-ts/api";
 import type { Backend } from "../backend.js";
 import { Budget, runToEnd, sortTask, type Task } from "../budget.js";
 import { DeadlineHeap } from "../deadline-heap.js";
-import { ShardedMap, shardOfId, shardOfKey } from "../sharded-map.js";
+import { ShardedMap, shardedByKey, shardOfId } from "../sharded-map.js";
 import { ExpirySpread } from "./expiry-spread.js";
 import {
   addKey,
@@ -110,7 +110,7 @@ export class Lessor {
   readonly #spreadPerSecond: number;
 
   #leases = new ShardedMap<bigint, Lease>(shardOfId);
-  #leaseOfKey = new ShardedMap<string, Lease>(shardOfKey);
+  #leaseOfKey = shardedByKey<Lease>();
   #attachedKeyBytes = 0;
   #promotion: Promotion | undefined;
   #expiries = new DeadlineHeap<Lease>();
@@ -153,7 +153,7 @@ export class Lessor {
     this.demote();
     this.#backend = backend;
     this.#leases = leases;
-    this.#leaseOfKey = new ShardedMap(shardOfKey);
+    this.#leaseOfKey = shardedByKey();
     this.#attachedKeyBytes = 0;
   }
 

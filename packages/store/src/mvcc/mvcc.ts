@@ -196,7 +196,7 @@ export class Mvcc implements WatchSource {
     this.#compactor.abort();
     const restored = yield* restoreTask(backend, rows, budget);
     if (restoreLeases !== undefined) yield* restoreLeases();
-    for (const [key, lease] of restored.leases) {
+    for (const [key, lease] of restored.index.leasedKeys()) {
       // A lease that is gone leaves the key without one: etcd logs that and goes on.
       this.#options.leases.attach(lease, key);
       budget.left--;

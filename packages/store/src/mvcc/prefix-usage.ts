@@ -3,7 +3,7 @@
  * once, in the order in which they were written.
  */
 
-import { bytesFromLatin1, keyPrefix, latin1FromBytes, prefixAbove } from "@etcd-ts/api";
+import { bytesFromLatin1, keyPrefix, latin1FromBytes, prefixAbove, StringMap } from "@etcd-ts/api";
 import type { Backend } from "../backend.js";
 import type { Budget, Task } from "../budget.js";
 import { recordKey } from "../records/record.js";
@@ -37,7 +37,7 @@ type Counts = { -readonly [Name in keyof PrefixUsage]: PrefixUsage[Name] };
 /** Usage by prefix. When there are too many prefixes, the smallest are merged into their parents. */
 export class PrefixUsages {
   readonly #depth: number;
-  readonly #usages = new Map<string, Counts>();
+  readonly #usages = new StringMap<Counts>();
 
   constructor(depth: number) {
     this.#depth = depth;

@@ -52,11 +52,6 @@ export class RestoringIndex {
     return new RestoringIndex(index);
   }
 
-  /** Key → lease of every live key that has one; a new map. */
-  get leases(): Map<string, bigint> {
-    return new Map(this.index.leasedKeys());
-  }
-
   /** The main revision of the last row; 0 when there was none. */
   get newestMain(): number {
     return this.#newestMain;

@@ -2,8 +2,7 @@
  * What the API layer refuses before a request is proposed or read. Source: server/etcdserver/api/v3rpc/key.go.
  */
 
-import type { Reason } from "@etcd-ts/api";
-import { latin1FromBytes } from "@etcd-ts/api";
+import { latin1FromBytes, type Reason, StringSet } from "@etcd-ts/api";
 import type { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from "@etcd-ts/api/etcdserverpb";
 import { Budget, runToEnd, type Task } from "../budget.js";
 import { DeletedKeys } from "./deleted-keys.js";
@@ -95,7 +94,7 @@ function checkOp(op: RequestOp, nestedOpsMax: number): Reason | undefined {
 }
 
 interface Touched {
-  readonly puts: ReadonlySet<string>;
+  readonly puts: StringSet;
   readonly deletes: DeletedKeys;
 }
 
@@ -121,7 +120,7 @@ function* touchedBy(ops: readonly RequestOp[], budget: Budget): Task<Touched | u
     // The range end is taken literally, even if it is a single zero byte.
     deletes.add({ lo, hi: rangeEnd.length === 0 ? `${lo}\0` : latin1FromBytes(rangeEnd) });
   }
-  let puts: ReadonlySet<string> = new Set();
+  let puts: StringSet = new StringSet();
   for (const { request } of ops) {
     if (request?.kind !== "requestTxn") continue;
     // Only one of them runs, so both may put the same key.
@@ -134,7 +133,7 @@ function* touchedBy(ops: readonly RequestOp[], budget: Budget): Task<Touched | u
       deletes = deletes.unitedWith(branch.deletes);
     }
   }
-  const own = new Set<string>();
+  const own = new StringSet();
   for (const { request } of ops) {
     if (request?.kind !== "requestPut") continue;
     const key = latin1FromBytes(request.value.key);
@@ -144,23 +143,21 @@ function* touchedBy(ops: readonly RequestOp[], budget: Budget): Task<Touched | u
   return someDeleted(deletes, own) ? undefined : { puts: union(puts, own), deletes };
 }
 
-function someDeleted(deletes: DeletedKeys, keys: ReadonlySet<string>): boolean {
+function someDeleted(deletes: DeletedKeys, keys: StringSet): boolean {
   if (deletes.isEmpty) return false;
   for (const key of keys) if (deletes.has(key)) return true;
   return false;
 }
 
-function meet(left: ReadonlySet<string>, right: ReadonlySet<string>): boolean {
+function meet(left: StringSet, right: StringSet): boolean {
   const [more, less] = left.size < right.size ? [right, left] : [left, right];
   for (const key of less) if (more.has(key)) return true;
   return false;
 }
 
 /** Returns the union. Neither argument may be used afterwards. */
-function union(left: ReadonlySet<string>, right: ReadonlySet<string>): ReadonlySet<string> {
+function union(left: StringSet, right: StringSet): StringSet {
   const [more, less] = left.size < right.size ? [right, left] : [left, right];
-  if (less.size === 0) return more;
-  const all = more as Set<string>;
-  for (const key of less) all.add(key);
-  return all;
+  for (const key of less) more.add(key);
+  return more;
 }

@@ -3,12 +3,13 @@
  * watchers of ranges in a tree, so that an event costs what it matches and not what is being watched.
  */
 
+import { StringMap } from "@etcd-ts/api";
 import { RangeTree } from "./range-tree.js";
 import type { Watcher } from "./watcher.js";
 
 export class WatcherGroup {
   /** Most watched keys have one watcher, which then needs no set. */
-  readonly #byKey = new Map<string, Watcher | Set<Watcher>>();
+  readonly #byKey = new StringMap<Watcher | Set<Watcher>>();
   readonly #ranges = new RangeTree<Watcher>();
   #size = 0;
 

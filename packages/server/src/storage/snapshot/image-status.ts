@@ -1,6 +1,6 @@
 /** What `etcdutl snapshot status` and `hashkv` say of an image. Source: etcd etcdutl/snapshot/v3_snapshot.go Status. */
 
-import { assert, decodeUtf8, latin1FromBytes } from "@etcd-ts/api";
+import { assert, decodeUtf8, latin1FromBytes, StringSet } from "@etcd-ts/api";
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import type { ImageReader, Row } from "@etcd-ts/bbolt";
 import {
@@ -30,7 +30,7 @@ export interface ImageStatus {
 /** Rejects with `ImageFormatError`. */
 export async function imageStatus(image: LoadableImage, digest: Digest): Promise<ImageStatus> {
   const reader = await openImage(image);
-  const live = new Set<string>();
+  const live = new StringSet();
   let hash = 0;
   let revision = 0;
   let version = "";
