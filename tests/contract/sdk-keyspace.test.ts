@@ -86,6 +86,20 @@ describe(`a keyspace with ${subject.name}`, () => {
     await changes.return();
   });
 
+  it("refuses a key with half of a surrogate pair, which would name another key", async () => {
+    await keys.put("\ufffd", 1);
+    const half = "😀"[0];
+    const calls = [
+      () => keys.put(half, 2),
+      () => keys.get(half),
+      () => keys.delete(half),
+      () => keys.deleteAll({ prefix: half }),
+    ];
+    for (const call of calls) await expect(async () => call()).rejects.toThrow("half of a surrogate pair");
+    await keys.put("😀", half);
+    expect([(await keys.get("\ufffd")).value, (await keys.get("😀")).value]).toEqual([1, half]);
+  });
+
   /** The keys of each page, until there is no cursor. */
   async function pagesOf(keyspace, options) {
     const pages = [];

@@ -119,6 +119,7 @@ type RuleName =
   | "boolean"
   | "string"
   | "name"
+  | "prefix"
   | "bytes"
   | "integer"
   | "limit"
@@ -137,7 +138,12 @@ export const is: Readonly<Record<RuleName, Rule>> = {
     accepts: (value) => typeof value === "boolean",
   },
   string: { expected: "a string", accepts: (value) => typeof value === "string" },
-  name: { expected: "a string", convert: toName, accepts: (value) => typeof value === "string" },
+  name: {
+    expected: "a string",
+    convert: (value) => wellFormed(toName(value)),
+    accepts: (value) => typeof value === "string",
+  },
+  prefix: { expected: "a string", convert: wellFormed, accepts: (value) => typeof value === "string" },
   bytes: {
     expected: "a string or a Uint8Array",
     convert: toByteArray,
@@ -302,4 +308,10 @@ function describe(value: unknown): string {
   if (value === null || value === undefined || typeof value === "number") return String(value);
   if (!isObject(value)) return `a ${typeof value}`;
   return `an instance of ${value.constructor?.name ?? "Object"}`;
+}
+
+/** UTF-8 has U+FFFD for every lone surrogate, so different keys would be stored as one. */
+function wellFormed(key: unknown): unknown {
+  if (typeof key !== "string" || !/\p{Surrogate}/u.test(key)) return key;
+  throw new TypeError(`the key ${describe(key)} has half of a surrogate pair, which UTF-8 cannot hold`);
 }

@@ -25,6 +25,7 @@ export class InvalidValueError extends TypeError {
     brand(InvalidValueError, "InvalidValueError");
   }
 
+  override readonly name = "InvalidValueError";
   /** The whole key, with the keyspace's prefix. */
   readonly key: string;
   /** The revision at which the value was written. */

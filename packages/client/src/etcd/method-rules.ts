@@ -78,7 +78,7 @@ const counted: Rules = {
     "startKey",
   ]),
   ...foreign("end to lt lte before rangeEnd endkey end_key", 'use "endKey", which is left out', ["endKey"]),
-  prefix: is.string,
+  prefix: is.prefix,
   startKey: bound,
   endKey: bound,
 };
@@ -102,7 +102,7 @@ const watchKey: Rules = {
 /** The low-level client's `prefix: true` asks for what a loop over a keyspace does anyway. */
 const watchedPart: Rules = {
   ...foreign("startKey endKey", 'use "prefix"'),
-  prefix: { ...is.string, convert: (value) => (typeof value === "boolean" ? "" : value) },
+  prefix: { ...is.prefix, convert: (value) => (typeof value === "boolean" ? "" : is.prefix.convert?.(value)) },
 };
 
 const noRevision = (advice: string): Advice => exceptFor([isLock], whenSet(advice));
@@ -169,7 +169,7 @@ export const rulesOf: Readonly<Record<Method, Rules>> = {
 
 /** Refuses everything that is not known, also `prefix: undefined`, because ignoring it would delete the whole keyspace. */
 export function checkDeleteAll<T extends object>(options: T): T {
-  const rules: Rules = { ...callRules, ...fenceRules, prefix: is.string };
+  const rules: Rules = { ...callRules, ...fenceRules, prefix: is.prefix };
   const advice = "to delete some keys, use { prefix }, or commit with op.delete for each";
   check("the options of deleteAll", options, {
     expected: `an object with options (${advice})`,
@@ -178,7 +178,7 @@ export function checkDeleteAll<T extends object>(options: T): T {
       (isPlain(options) || ["prefix", ...Object.keys(callRules)].some((name) => name in options)),
   });
   const checked = checkOptions("deleteAll", options, { ...operation, ...rules });
-  if ("prefix" in options) check("the option prefix of deleteAll", options.prefix, is.string);
+  if ("prefix" in options) check("the option prefix of deleteAll", options.prefix, is.prefix);
   const isOfLock = (name: string): boolean => "fence" in options && isFieldOfLock(name, options);
   const other = Object.keys(options).find((name) => typeof rules[name] !== "object" && !isOfLock(name));
   if (other !== undefined) throw new TypeError(`deleteAll has no option ${JSON.stringify(other)}; ${advice}`);
