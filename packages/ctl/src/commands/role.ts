@@ -195,7 +195,7 @@ export function printRole(name: string, response: WithHeader<AuthRoleGetResponse
 function rangeText({ key, rangeEnd }: Permission): string {
   const start = latin1FromBytes(key);
   if (rangeEnd.length === 0) return start;
-  if (equalBytes(rangeEnd, openEnd)) return `[${start}, <open ended>`;
-  const end = latin1FromBytes(rangeEnd);
-  return `[${start}, ${end})${equalBytes(prefixRangeEnd(key), rangeEnd) ? ` (prefix ${start})` : ""}`;
+  const end = equalBytes(rangeEnd, openEnd) ? "<open ended>" : `${latin1FromBytes(rangeEnd)})`;
+  const isPrefix = key.length > 0 && equalBytes(prefixRangeEnd(key), rangeEnd);
+  return `[${start}, ${end}${isPrefix ? ` (prefix ${start})` : ""}`;
 }
