@@ -79,7 +79,8 @@ export function unconfirmedStops(ports: readonly PeerPort[], stopped: readonly s
       : [],
   );
   if (findings.length === 0) return undefined;
-  const advice = "check the certificates and the network; if you have seen on its machine that a member is stopped";
+  const advice =
+    "resume or kill a frozen member, and check the network and any certificates; if you have seen on its machine that a member's process is gone";
   return `${findings.join("; ")}, so nothing was changed; ${advice}, name it in --stopped`;
 }
 

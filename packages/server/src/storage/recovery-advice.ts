@@ -6,15 +6,16 @@ import { WalError } from "./wal/errors.js";
 const guide = "docs/incidents/start.md";
 const replace = 'if the other members have a quorum, replace this member ("etcdctl member replace")';
 const beforeAdvice = ". No data was deleted. To recover: ";
-const restore = 'restore a backup ("etcdutl snapshot restore")';
+/** A survivor has later writes than any backup. */
+const otherwise =
+  'if their quorum is lost for good, run "etcdctl recover" on one that has its data; otherwise restore a backup ("etcdutl snapshot restore")';
 
 /** The way out when this member's data cannot be used. */
-export const replaceOrRestore: string = `${replace}; otherwise ${restore}; see ${guide}`;
+export const replaceOrRestore: string = `${replace}; ${otherwise}; see ${guide}`;
 
 /** The same when the log is lost and the database may be intact. */
 export const replaceOrKeepDatabase: string =
-  `${replace}; otherwise ${restore}, or a snapshot of this database ("etcdutl snapshot save --without-wal"); ` +
-  `see ${guide}`;
+  `${replace}; ${otherwise}, or a snapshot of this database ("etcdutl snapshot save --without-wal"); ` + `see ${guide}`;
 
 /** An I/O error may pass, so only the operator gives the files up. */
 const retryOrReplace =
@@ -23,7 +24,7 @@ const retryOrReplace =
 
 /** The way out when the data is consistent, but the member has forgotten what it told the others. */
 export const replaceOrForce: string =
-  `${replace}; otherwise ${restore}, or accept the loss of committed writes with --force-new-cluster or ` +
+  `${replace}; ${otherwise}, or accept the loss of committed writes with --force-new-cluster or ` +
   `--unsafe-rejoin; see ${guide}`;
 
 /** The way out of a cluster of etcd 3.5 or older. */
