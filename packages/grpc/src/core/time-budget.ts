@@ -33,13 +33,22 @@ export interface BudgetClock {
   defer(callback: () => void): void;
 }
 
+interface Lane {
+  readonly share: Share;
+  readonly msMin: number;
+  readonly percent: number;
+  usedMs: number;
+  readonly turns: (() => void)[];
+}
+
 export class TimeBudget {
   /** The share of its busy time in which the thread has lately had a core. The platform sets it, if it can tell. */
   runningShare = (): number => 1;
   readonly #clock: BudgetClock;
-  readonly #lanes = Object.fromEntries(names.map((name) => [name, { usedMs: 0, turns: [] as unknown }])) as Readonly<
-    Record<Share, { usedMs: number; readonly turns: (() => void)[] }>
-  >;
+  /** A lookup by name is slow enough to count in a get, so each call makes only one. */
+  readonly #lanes = Object.fromEntries(
+    names.map((share): [Share, Lane] => [share, { share, ...shares[share], usedMs: 0, turns: [] }]),
+  ) as Readonly<Record<Share, Lane>>;
   /** The cap of a thread that has a core whenever it wants one. */
   #fullCapMs = 100;
   #capMs = 100;
@@ -76,17 +85,19 @@ export class TimeBudget {
 
   /** The lane's part of the cap. A lack of CPU time does not lower that of apply, because all writes and most reads wait for it. */
   maxMs(share: Share): number {
-    return ((share === "apply" ? this.#fullCapMs : this.#capMs) * shares[share].percent) / 100;
+    return this.#maxMs(this.#lanes[share]);
   }
 
   /** How long a slice of apply or of the queues may take. It gets the minimum again, because several members may share the loop. */
   turnMs(share: Share): number {
-    return Math.max(this.isAccepting ? 0 : this.#minMs(share), this.#leftMs(share));
+    const lane = this.#lanes[share];
+    return Math.max(this.isAccepting ? 0 : this.#minMs(lane), this.#leftMs(lane));
   }
 
   /** Whether work may run at once. Otherwise it has to `wait`. */
   admits(share: Share): boolean {
-    return this.#lanes[share].turns.length === 0 && this.#leftMs(share) > 0;
+    const lane = this.#lanes[share];
+    return lane.turns.length === 0 && this.#leftMs(lane) > 0;
   }
 
   /** `turn` is called at the end of an iteration in which the lane has time left, after those that wait already. */
@@ -96,8 +107,9 @@ export class TimeBudget {
   }
 
   charge(share: Share, ms: number): void {
-    this.#lanes[share].usedMs += ms;
-    if (this.#lanes[share].usedMs >= Math.min(unmeasuredMsMax, this.maxMs(share))) this.measure();
+    const lane = this.#lanes[share];
+    lane.usedMs += ms;
+    if (lane.usedMs >= Math.min(unmeasuredMsMax, this.#maxMs(lane))) this.measure();
   }
 
   /**
@@ -117,12 +129,16 @@ export class TimeBudget {
     this.#clock.defer(this.#endIteration);
   }
 
-  #minMs(share: Share): number {
-    return Math.min(shares[share].msMin, this.maxMs(share));
+  #maxMs({ share, percent }: Lane): number {
+    return ((share === "apply" ? this.#fullCapMs : this.#capMs) * percent) / 100;
   }
 
-  #leftMs(share: Share): number {
-    return Math.min(Math.max(shares[share].msMin, this.#loadMs / 2), this.maxMs(share)) - this.#lanes[share].usedMs;
+  #minMs(lane: Lane): number {
+    return Math.min(lane.msMin, this.#maxMs(lane));
+  }
+
+  #leftMs(lane: Lane): number {
+    return Math.min(Math.max(lane.msMin, this.#loadMs / 2), this.#maxMs(lane)) - lane.usedMs;
   }
 
   readonly #endIteration = (): void => {
@@ -132,7 +148,7 @@ export class TimeBudget {
       const nowMs = this.#clock.now();
       this.#acceptingSinceMs ??= nowMs;
       // Work outside the lanes, such as Raft's, may keep the iterations long.
-      const hasTime = this.#leftMs("accepts") > 0 && nowMs - this.#acceptingSinceMs < this.#fullCapMs;
+      const hasTime = this.#leftMs(this.#lanes.accepts) > 0 && nowMs - this.#acceptingSinceMs < this.#fullCapMs;
       if (this.#hasAccepted && hasTime) this.#clock.defer(this.#endIteration);
       else this.#renew(nowMs);
       this.#hasAccepted = false;
@@ -140,8 +156,8 @@ export class TimeBudget {
   };
 
   #giveTurns(share: Share): void {
-    const { turns } = this.#lanes[share];
-    while (turns.length > 0 && this.#leftMs(share) > 0) turns.shift()?.();
+    const lane = this.#lanes[share];
+    while (lane.turns.length > 0 && this.#leftMs(lane) > 0) lane.turns.shift()?.();
   }
 
   #renew(nowMs: number): void {
@@ -150,7 +166,7 @@ export class TimeBudget {
     let isBusy = false;
     for (const share of names) {
       const lane = this.#lanes[share];
-      const extraMs = lane.usedMs - this.#minMs(share);
+      const extraMs = lane.usedMs - this.#minMs(lane);
       isBusy ||= extraMs >= 0 || lane.turns.length > 0;
       this.#loadMs -= Math.max(0, extraMs);
       lane.usedMs = 0;
