@@ -1,5 +1,5 @@
 # An image that runs as uid 1000, whereas the release's runs as root. Build it from an unpacked archive of `npm run release`:
-#   docker build --tag etcd-ts:2.0.0-dev --file deploy/Dockerfile .
+#   docker build --tag etcd-ts:2.0.0 --file deploy/Dockerfile .
 # For the archive of another architecture, add --platform linux/arm64 or --platform linux/amd64.
 FROM debian:trixie-slim
 COPY . /opt/etcd-ts

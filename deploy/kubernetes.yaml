@@ -139,7 +139,7 @@ spec:
               app: "etcd"
       containers:
         - name: etcd
-          image: "etcd-ts:2.0.0-dev"
+          image: "etcd-ts:2.0.0"
           imagePullPolicy: IfNotPresent
           command: [etcd]
           env:

@@ -7,7 +7,7 @@ export interface Build {
 }
 
 /** `npm run release` sets the version here, and `npm run build` sets the commit in the compiled file. */
-export const build: Build = { version: "2.0.0-dev", commit: "unknown" };
+export const build: Build = { version: "2.0.0", commit: "unknown" };
 
 /** For example `1.0.0 (4566ca23d1f0)`. */
 export function formatBuild({ version, commit }: Build): string {

@@ -66,7 +66,7 @@ export class GrpcChannel implements CallOpener {
       {
         scheme: options.tls === undefined ? "http" : "https",
         authority: options.authority ?? defaultAuthority(options.target),
-        userAgent: options.userAgent ?? "grpc-etcd-ts/2.0.0-dev",
+        userAgent: options.userAgent ?? "grpc-etcd-ts/2.0.0",
         limits: { ...clientLimits, prefaceTimeoutMs: connectTimeoutMs, ...options.limits },
         pool: nodeChunkPool,
         timers: this.#timers.wheel,
