@@ -395,6 +395,8 @@ function normalize(body: string): string {
       .replace(/(?<=["\d}\]eX]), (?=["{\d])/g, ",")
       .replace(/proto:[\s\u00a0](\(line[^)]*\): )?[^"]*/g, "proto: SOMETHING")
       .replace(/"TTL":"(59\d|600)"/g, '"TTL":"600"')
+      // The beginning of this message depends on the version of Go that has built etcd.
+      .replace("invalid character '[' exceeded max depth", "exceeded max depth")
       // The checks come in the order of a Go map.
       .replace(/(\[[+-]\].*\n)+/g, (lines) => lines.split("\n").sort().join("\n"))
   );
